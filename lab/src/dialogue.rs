@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_suites::SubjectKind;
 use fencelab_transcript::{ActionMark, EventKind, Map, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::describe::{PROTOCOLS, describe};
 use serde_json::Value;
@@ -25,6 +26,15 @@ pub(crate) struct DialogueLine {
     pub(crate) claims: Option<bool>,
     /// A description of the claimed power, if it differs from the previous claim.
     pub(crate) power: Option<String>,
+}
+
+/// Returns the column that says who sent a line, such as `agent  →`.
+pub(crate) fn sender(side: Option<Side>, subject: SubjectKind) -> String {
+    match side {
+        Some(Side::Agent) => format!("{:<6} →", subject.sender()),
+        Some(Side::Device) => "device ←".to_owned(),
+        None => "       ·".to_owned(),
+    }
 }
 
 /// Returns the lines of all events.

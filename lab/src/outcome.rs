@@ -74,7 +74,7 @@ impl RunOutcome {
         )
     }
 
-    /// Returns the grade and the headline of a comparison, such as `2 worse, 1 better`.
+    /// Returns the grade and the headline of a comparison, such as `nothing is worse, 1 improvement`.
     fn comparison_headline(&self) -> Option<(RunGrade, String)> {
         if !self.is_comparison() {
             return None;
@@ -105,22 +105,25 @@ impl RunOutcome {
             (0, _) if findings.is_empty() => ("no differences".to_owned(), "but"),
             (0, _) if is_slower => ("slower, and nothing else is worse".to_owned(), "but"),
             (0, _) => ("nothing is worse".to_owned(), "but"),
-            (worse, causes) => (format!("{worse} worse{}", causes_suffix(worse, causes)), "and"),
+            (worse, causes) => (
+                format!("worse, with {}{}", counted(worse, "new finding"), causes_suffix(worse, causes)),
+                "and",
+            ),
         };
         let excused = findings
             .iter()
             .filter(|finding| finding.class.is_failure() && finding.expected.is_some())
             .count();
         let others = [
-            (to_check_on_hardware, "to check on hardware"),
-            (excused, "expected"),
-            (count(BreachClass::Improvement), "better"),
-            (count(BreachClass::Change), "changed"),
+            (to_check_on_hardware, "difference", " to check on hardware"),
+            (excused, "expected finding", ""),
+            (count(BreachClass::Improvement), "improvement", ""),
+            (count(BreachClass::Change), "other change", ""),
         ];
         let others: String = others
             .iter()
-            .filter(|(number, _)| *number > 0)
-            .map(|(number, what)| format!(", {number} {what}"))
+            .filter(|(number, ..)| *number > 0)
+            .map(|(number, noun, rest)| format!(", {}{rest}", counted(*number, noun)))
             .collect();
         let caveat = match unreached {
             0 if is_cut_short && report.holds() => ", but the run is incomplete".to_owned(),
@@ -310,8 +313,11 @@ mod tests {
         let hardware = Finding { class: BreachClass::CheckOnHardware, ..lie.clone() };
         assert_eq!(
             headline(&[&hardware]),
-            (RunGrade::Bad, "nothing is worse, 1 to check on hardware".to_owned())
+            (RunGrade::Bad, "nothing is worse, 1 difference to check on hardware".to_owned())
         );
-        assert_eq!(headline(&[&lie, &lie, &hardware]).1, "2 worse (1 cause), 1 to check on hardware");
+        assert_eq!(
+            headline(&[&lie, &lie, &hardware]).1,
+            "worse, with 2 new findings (1 cause), 1 difference to check on hardware"
+        );
     }
 }

@@ -4,7 +4,7 @@
 //! render the results of other verbs, and `live` renders the page of the control interface.
 
 pub(crate) mod annotations;
-mod answer;
+pub(crate) mod answer;
 mod bug_report;
 mod cause_card;
 mod cause_list;
@@ -17,6 +17,7 @@ pub(crate) mod drill;
 pub(crate) mod envelope;
 pub(crate) mod fabric;
 mod fencings;
+mod field_list;
 mod finding_card;
 pub(crate) mod finding_choice;
 pub(crate) mod finding_text;

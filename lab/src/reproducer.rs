@@ -28,7 +28,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use fencelab_devices::{DeviceSpec, Fault, SiteVariation};
-use fencelab_suites::model::finding::USUALLY_LOGS_OUT;
 use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
 use fencelab_suites::{Finding, Property};
 use fencelab_transcript::Transcript;
@@ -139,8 +138,8 @@ pub(crate) fn build(
     if finding.is_of(Property::ClosesSessions) {
         ensure!(link == Link::Http, "a reproducer can track sessions only for HTTP");
         // The logout is taken from a healthy run if the agent logs out there, and otherwise from the fixed agent.
-        let usual =
-            if finding.evidence.ends_with(USUALLY_LOGS_OUT) { healthy_dialogues.first() } else { None };
+        // It logs out there if the finding needs a fault.
+        let usual = healthy_dialogues.first().filter(|_| !finding.fault.is_empty());
         logout = Some(rules::find_logout(&finding_dialogue, usual.or(fixed_dialogues.first()))?);
     }
     let trouble = table::Trouble { faults: &faults, has_quirk: shape.quirk.is_some(), is_login };

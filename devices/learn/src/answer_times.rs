@@ -7,6 +7,7 @@ use std::time::Duration;
 use fencelab_devices::replay::Timeline;
 use fencelab_devices::time::{AnswerTimes, has_measured_times};
 use fencelab_devices::{CommandFace, DeviceSpec, PlugDelays, duration, recorded_timeline};
+use toml::de::DeTable;
 
 use crate::device::{LearnedDevice, NamedTranscript};
 use crate::note::{Certainty, LearnNote};
@@ -66,13 +67,26 @@ impl LearnedDevice {
 
 /// Adds a table of times to `[plant]`, unless all are zero.
 fn with_times(description: &str, key: &str, times: &[(&str, Duration)]) -> String {
+    let mut description = description.to_owned();
     if times.iter().all(|(_, time)| time.is_zero()) {
-        return description.to_owned();
+        return description;
     }
 
     let entries: Vec<String> =
         times.iter().map(|(name, time)| format!("{name} = \"{}\"", duration::format(*time))).collect();
-    description.replacen("\n[plant]\n", &format!("\n[plant]\n{key} = {{ {} }}\n", entries.join(", ")), 1)
+    if let Some(end) = end_of_header(&description, "plant") {
+        description.insert_str(end, &format!("\n{key} = {{ {} }}", entries.join(", ")));
+    }
+    description
+}
+
+/// Returns the end of the line that opens a table. The parser finds it, so its layout does not matter, and neither
+/// does a recorded answer that contains such a line.
+fn end_of_header(description: &str, table: &str) -> Option<usize> {
+    let document = DeTable::parse(description).ok()?;
+    let (name, _) = document.get_ref().iter().find(|(name, _)| name.get_ref() == table)?;
+    let start = name.span().end;
+    Some(start + description[start..].lines().next()?.len())
 }
 
 /// Returns the transcripts with all invented times set to zero, as in a log that has none.
@@ -93,4 +107,19 @@ pub(crate) fn without_answer_times(spec: &Arc<DeviceSpec>) -> Arc<DeviceSpec> {
         Arc::make_mut(&mut spec).plant.answers = AnswerTimes::default();
     }
     spec
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_go_into_the_table_and_not_into_a_text_that_looks_like_it() {
+        let description =
+            "[device]\nnote = '''\n[plant]\n'''\n[ plant ] # the outlets\nplugs = []\n[plant.naming]\n";
+
+        let changed = with_times(description, "delay", &[("off", Duration::from_secs(2))]);
+
+        assert_eq!(changed, description.replace("outlets\n", "outlets\ndelay = { off = \"2s\" }\n"));
+    }
 }

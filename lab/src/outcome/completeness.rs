@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_suites::report::DeviceNote;
-use fencelab_suites::{CaseCoverage, ClockCounts, Report, SetPart};
+use fencelab_suites::{CaseCoverage, ClockCounts, Report, SetPart, SubjectKind};
 
 use crate::wording::{ENOUGH_TO_ESTIMATE, counted, format_duration};
 
@@ -90,5 +90,9 @@ pub(crate) fn describe_clock(report: &Report) -> Option<String> {
     parts.extend(
         counts.real_time.iter().map(|(why, count)| format!("{count} run in real time, because {why}")),
     );
-    (!parts.is_empty()).then(|| format!("Cases of external agents: {}.", parts.join("; ")))
+    let tested = match report.subject_kind() {
+        SubjectKind::Agent => "external agents",
+        SubjectKind::Command => "the command",
+    };
+    (!parts.is_empty()).then(|| format!("Cases of {tested}: {}.", parts.join("; ")))
 }

@@ -84,7 +84,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         seed: 1,
         rate: (3, 3),
         evidence: String::from("off exit 0, but plug 3 was never off"),
-        replay: String::from("fencelab test acme/pdu --agent /opt/fence_mine --fault 'stale(9s)'"),
+        replay: String::from("fencelab test acme/pdu --agent /opt/fence_mine --fault 'stale(9s)'").into(),
         timeline: truth.describe(),
         truth: PlugTimeline { started: at(1), ended: at(10), ..truth },
         neighbour: None,

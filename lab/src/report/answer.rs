@@ -1,6 +1,6 @@
 //! The answer with which every report begins: whether each agent fences safely on each device.
 
-use fencelab_suites::{SafetyRating, SafetyVerdict};
+use fencelab_suites::{SafetyRating, SafetyVerdict, TroubleKind};
 use maud::{Markup, html};
 
 use super::agent_label;
@@ -14,7 +14,20 @@ const LISTED: usize = 4;
 /// The number of answers that fit into a comment on a pull request beside the findings.
 const LISTED_IN_MARKDOWN: usize = 60;
 
-pub(super) fn for_terminal(
+/// Returns the first line of a run whose answer is no verdict on an agent: a comparison, or a run without cases.
+pub(super) fn opening(outcome: &RunOutcome) -> Option<String> {
+    let (_, headline) = outcome.headline();
+    if outcome.is_comparison() {
+        return Some(format!("Compared with the earlier version: {headline}."));
+    }
+    if let Some(why) = &outcome.report.nothing_to_test {
+        return Some(format!("Nothing to test: {why}."));
+    }
+    let has_unusable_agent = outcome.grave_troubles.iter().any(|it| it.kind == TroubleKind::UnusableAgent);
+    has_unusable_agent.then(|| format!("{}.", capitalise(&headline)))
+}
+
+pub(crate) fn for_terminal(
     verdicts: &[SafetyVerdict],
     verbose: bool,
     width: Option<u16>,
@@ -38,7 +51,7 @@ pub(super) fn for_terminal(
         }
     }
     if !rest.is_empty() {
-        text += &format!("… and {}; --verbose has them all.\n", tally(rest));
+        text += &format!("… and {}. Use --verbose to see them all.\n", tally(rest));
     }
     text
 }
@@ -122,6 +135,9 @@ pub(super) fn subject(verdict: &SafetyVerdict) -> String {
 fn deception(verdict: &SafetyVerdict) -> Option<String> {
     let names = Vec::from_iter(verdict.deceived_by.iter().map(String::as_str)).join(", ");
     (!names.is_empty()).then(|| {
-        format!("Not counted: cases in which the device itself falsely reported \"off\" (faults: {names}).")
+        format!(
+            "The verdict ignores cases in which the device itself falsely reported \"off\" (faults: \
+                 {names})."
+        )
     })
 }

@@ -24,10 +24,12 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
     text += &format!("## What the plug did\n\n{}\n\n", block(&true_state(finding)));
     text += &format!("## Expected behaviour\n\n{}\n\n", advice::for_finding(finding).why);
     if let Some(workaround) = &finding.workaround {
-        text +=
-            &format!("## Workaround\n\nTo avoid it, {}. The case passes with that.\n\n", prose(workaround));
+        text += &format!(
+            "## Workaround\n\nTo avoid the problem, {}. The case passes with this change.\n\n",
+            prose(workaround)
+        );
     }
-    text += &format!("## Versions\n\n- {}: {}\n", finding.noun(), span(&finding.agent));
+    text += &format!("## Versions\n\n- {}: {}\n", finding.subject_kind().noun(), span(&finding.agent));
     let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };
     text += &format!("- device: {} ({kind}", prose(&finding.device));
     text += &note.map_or(String::from(")\n"), |note| format!("; {})\n", prose(&note.provenance)));
@@ -78,7 +80,7 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
             .filter(|(_, words)| !words.trim().is_empty())
             .map(|(name, words)| format!("{name}:\n\n{}", block(&last_lines(words))))
             .collect();
-    text += &format!("\n\nThe {} ended with {}", finding.noun(), prose(&finding.said.exit));
+    text += &format!("\n\nThe {} ended with {}", finding.subject_kind().noun(), prose(&finding.said.exit));
     text += &if finding.promise.is_some() {
         String::from(". Its output is left out, because it may hold secrets.")
     } else if outputs.is_empty() {
@@ -103,11 +105,10 @@ fn how_to_reproduce(finding: &Finding) -> String {
         Some(_) => format!(
             "This was found with fencelab on a real device ({device}), while witnesses watched the node"
         ),
-        None => format!(
-            "The device is emulated by fencelab, a fencing simulator ({device}), so no hardware is needed"
-        ),
+        None => format!("fencelab emulates the device ({device}), so no hardware is needed"),
     };
-    let mut steps = vec![format!("{setting}. This command repeats the case:\n\n{}", block(&finding.replay))];
+    let mut steps =
+        vec![format!("{setting}. This command repeats the case:\n\n{}", block(&finding.replay.to_string()))];
     let mut facts = Vec::new();
     if !finding.fault.is_empty() {
         facts.push(format!("The injected fault is {}.", span(&finding.fault)));
@@ -147,7 +148,7 @@ fn how_to_reproduce(finding: &Finding) -> String {
     if !finding.call.command.is_empty() {
         steps.push(format!(
             "The {} was called like this:\n\n{}",
-            finding.noun(),
+            finding.subject_kind().noun(),
             block(&finding_text::describe_call(&finding.call))
         ));
     }
@@ -172,7 +173,7 @@ fn wire(finding: &Finding) -> String {
             let remark =
                 if marked_dialogue::is_untrue(finding, reported) { ", which was not true" } else { "" };
             format!(
-                "- at {:.3} s it {}{remark}",
+                "- at {:.3} s the device {}{remark}",
                 reported.at.as_secs_f64(),
                 prose(&marked_dialogue::describe_report(reported))
             )
@@ -180,7 +181,7 @@ fn wire(finding: &Finding) -> String {
         .collect();
     reported.dedup();
     let mut text = match reported.as_slice() {
-        [] => String::from("No answer of the device was about the plug's power."),
+        [] => String::from("The device never reported the state of the plug."),
         reported => reported.iter().take(DIALOGUE_LINES).cloned().collect::<Vec<_>>().join("\n"),
     };
 
@@ -205,9 +206,10 @@ fn true_state(finding: &Finding) -> String {
     let neighbour =
         finding.neighbour.as_ref().map(|neighbour| format!("\nthe device at the next address: {neighbour}"));
     format!(
-        "{}{}\nthe agent ran from {:.3} s to {:.3} s",
+        "{}{}\nthe {} ran from {:.3} s to {:.3} s",
         plugs::describe(finding),
         neighbour.unwrap_or_default(),
+        finding.subject_kind().noun(),
         finding.truth.started.as_secs_f64(),
         finding.truth.ended.as_secs_f64()
     )
@@ -230,7 +232,7 @@ mod tests {
         for part in [
             "# fence_mine: off reports a running node as off if the device reports a false state",
             "fencelab test acme/pdu --agent /opt/fence_mine",
-            "- at 0.002 s it says that plug 3 is off, which was not true",
+            "- at 0.002 s the device reports that plug 3 is off, which was not true",
             "[02 01 02]",
             "plug 3 was on all the time",
             "password=<password>",

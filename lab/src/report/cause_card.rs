@@ -50,12 +50,12 @@ fn heading(first: &Finding, findings: &[&Finding]) -> Markup {
     let devices = findings.iter().map(|finding| finding.device.clone()).collect();
     html! {
         summary {
-            span.pill.(look(first)) { (first.grade()) }
+            span.pill.(look(first)) { (cause_list::grade(findings)) }
             div {
                 h3 { (answer::with_code(&first.title())) }
                 span.faint {
                     @if let Some(source_place) = &first.place { span.mono.place { (place::describe_briefly(source_place)) } " · " }
-                    (names(agents, first.noun())) " on " (names(devices, "device"))
+                    (names(agents, first.subject_kind().noun())) " on " (names(devices, "device"))
                     @if let Some(basis) = first.basis { " · " (place::basis_name(basis)) }
                     @if let Some(mark) = cause_list::mark(findings) { " · " b { (mark) } }
                 }
@@ -78,7 +78,7 @@ fn explanation(report: &Report, first: &Finding) -> Markup {
                 dt { "decided at" } dd { (source_page::place_link(report, source_place)) (excerpt(source_place)) }
             }
             @if let Some(evidence) = place::evidence(first) { dt { "evidence" } dd { (evidence) } }
-            dt { (first.noun()) " should" } dd { (answer::with_code(advice::for_finding(first).should)) }
+            dt { (first.subject_kind().noun()) " should" } dd { (answer::with_code(advice::for_finding(first).should)) }
             @if let Some(workaround) = &first.workaround { dt { "to avoid it" } dd { (workaround) } }
             @if let Some(known) = &first.known { dt { "known" } dd { (known) } }
             @if first.expected != first.known {

@@ -11,8 +11,8 @@ use crate::terminal::{TextRole, harmless, wrap_text};
 /// The number of causes that fit on a screen. The others are named by their ids.
 const LISTED: usize = 7;
 const NAMED_IDS: usize = 6;
-/// The width of the column with the harms.
-const INDENT: usize = 14;
+/// The usual width of the column with the harms.
+const GRADE_WIDTH: usize = 11;
 
 /// Renders the causes, each given by its findings. If they are too many, the excused ones give way first.
 pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> String {
@@ -23,12 +23,14 @@ pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> Stri
     rest.sort_unstable();
 
     let pairs = BTreeSet::from_iter(causes.iter().flatten().map(|finding| (&finding.agent, &finding.device)));
-    let mut text = String::from_iter(order.iter().map(|index| entry(&causes[*index], pairs.len() > 1, view)));
-    let rest = Vec::from_iter(rest.iter().filter_map(|index| causes[*index].first()));
-    for group in rest.chunk_by(|left, right| left.harm() == right.harm()) {
-        let ids = Vec::from_iter(group.iter().take(NAMED_IDS).map(|finding| harmless(&finding.id))).join(" ");
+    let grade_width = causes.iter().map(|findings| grade(findings).len()).fold(GRADE_WIDTH, usize::max);
+    let entries = order.iter().map(|index| entry(&causes[*index], pairs.len() > 1, grade_width, view));
+    let mut text = String::from_iter(entries);
+    for group in rest.chunk_by(|left, right| grade(&causes[*left]) == grade(&causes[*right])) {
+        let named = group.iter().take(NAMED_IDS).filter_map(|index| causes[*index].first());
+        let ids = Vec::from_iter(named.map(|finding| harmless(&finding.id))).join(" ");
         let more = if group.len() > NAMED_IDS { " …" } else { "" };
-        text += &format!("  {:<11} {} more: {ids}{more}\n", group[0].grade(), group.len());
+        text += &format!("  {:<grade_width$} {} more: {ids}{more}\n", grade(&causes[group[0]]), group.len());
     }
 
     if let Some(command) = view.show_command
@@ -44,7 +46,13 @@ pub(super) fn gives_way(findings: &[&Finding]) -> bool {
     findings.iter().all(|it| it.expected.is_some() && it.harm() != Some(Harm::Unsafe))
 }
 
-fn entry(findings: &[&Finding], names_pair: bool, view: SummaryOptions<'_>) -> String {
+/// Returns the word for the harm of a cause. Like a verdict, it is `unsafe` if any unsafe finding has a source.
+pub(super) fn grade(findings: &[&Finding]) -> &'static str {
+    let with_source = findings.iter().find(|it| it.harm() == Some(Harm::Unsafe) && it.has_source());
+    with_source.or(findings.first()).map_or("", |finding| finding.grade())
+}
+
+fn entry(findings: &[&Finding], names_pair: bool, grade_width: usize, view: SummaryOptions<'_>) -> String {
     let SummaryOptions { width, pen, .. } = view;
     let Some(first) = findings.first() else { return String::new() };
     let fails = findings.iter().any(|finding| finding.expected.is_none());
@@ -60,12 +68,13 @@ fn entry(findings: &[&Finding], names_pair: bool, view: SummaryOptions<'_>) -> S
         (findings.len() > 1).then(|| format!("{} findings", findings.len())),
     ];
     let facts = Vec::from_iter(facts.into_iter().flatten()).join(" · ");
+    let indent = grade_width + 3;
     format!(
-        "  {} {}\n{:INDENT$}{}\n",
-        pen.paint(role, format_args!("{:<11}", first.grade())),
-        wrap_text(&harmless(&first.title()), INDENT, width),
+        "  {} {}\n{:indent$}{}\n",
+        pen.paint(role, format_args!("{:<grade_width$}", grade(findings))),
+        wrap_text(&harmless(&first.title()), indent, width),
         "",
-        pen.paint(TextRole::Faint, wrap_text(&harmless(&facts), INDENT, width)),
+        pen.paint(TextRole::Faint, wrap_text(&harmless(&facts), indent, width)),
     )
 }
 
@@ -74,7 +83,7 @@ pub(super) fn mark(findings: &[&Finding]) -> Option<String> {
     let first = findings.first()?;
     if let Some(failing) = findings.iter().find(|finding| finding.expected.is_none()) {
         let kind = if failing.library_bug().is_some() { Excuse::LibraryBug } else { Excuse::KnownBug };
-        return failing.known.as_ref().map(|_| format!("{}, not excused", kind.label()));
+        return failing.known.as_ref().map(|_| format!("{}, fails this run", kind.label()));
     }
     match first.excuse? {
         Excuse::NotWorse => None,

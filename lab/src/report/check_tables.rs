@@ -1,9 +1,9 @@
-//! Renders the checks of a run for the HTML page: what held, what was broken and what was not observed, by property and by agent.
+//! Renders the checks of a run for the HTML page: what passed, what failed and what was not observed, by property and by agent.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Report, ReportCell, Verdict};
+use fencelab_suites::{Report, ReportCell, SubjectKind, Verdict};
 use maud::{Markup, html};
 
 use super::grid::GridColumn;
@@ -53,11 +53,11 @@ impl CheckState {
 
     fn name(self) -> &'static str {
         match self {
-            Self::Broken => "broken",
-            Self::Expected => "broken as expected",
+            Self::Broken => "failed",
+            Self::Expected => "failed as expected",
             Self::Different => "different",
             Self::NotObserved => "not observed",
-            Self::Held => "held",
+            Self::Held => "passed",
             Self::Skipped => "skipped",
         }
     }
@@ -87,6 +87,7 @@ pub(super) fn totals(report: &Report) -> Markup {
 /// Renders the section. One agent on one device needs only one table.
 pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Markup {
     let report = &outcome.report;
+    let subject = report.subject_kind();
     let rows = outcome.rows();
     let cells_of = |column| {
         let cells = report.cells.iter().filter(|cell| GridColumn::from_cell(cell) == Some(column));
@@ -100,16 +101,17 @@ pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Mark
         @if !rows.is_empty() { h2 id="checks" { "Checks" } }
         @if let [row] = rows.as_slice() {
             div.scroll { table.stacked.checks { tbody { @for (column, cells) in &columns {
-                (result_row(*column, cells, &anchors.link(row, *column, cells.iter().all(|cell| cell.verdict != Verdict::Fail))))
+                (result_row(*column, subject, cells, &anchors.link(row, *column, cells.iter().all(|cell| cell.verdict != Verdict::Fail))))
             } } } }
         } @else if !rows.is_empty() {
-            p.faint { "A check is one property of one agent on one device. It is skipped where it does not apply." }
+            p.faint { "A check tests one property of one agent on one device. Checks that do not apply are \
+                       skipped." }
             div.scroll { table.checks {
-                thead { tr { th { "property" } (state_titles(&states)) th.optional { "what it demands" } } }
+                thead { tr { th { "property" } (state_titles(&states)) th.optional { "requirement" } } }
                 tbody { @for (column, cells) in &columns { tr {
                     td { (column.name()) }
                     (state_numbers(&states, &count(cells.iter().copied())))
-                    td.wide.faint.optional { (column.description()) }
+                    td.wide.faint.optional { (column.description(subject)) }
                 } } }
             } }
             (reasons(report))
@@ -120,7 +122,7 @@ pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Mark
 }
 
 /// Renders the gravest result among the cells of one property or suite, with the reason if it was not observed.
-fn result_row(column: GridColumn, cells: &[&ReportCell], link: &str) -> Markup {
+fn result_row(column: GridColumn, subject: SubjectKind, cells: &[&ReportCell], link: &str) -> Markup {
     let Some(gravest) = cells.iter().min_by_key(|cell| CheckState::of(cell)) else { return html! {} };
     let state = CheckState::of(gravest);
     let (look, name) = (state.css_class(), state.name());
@@ -130,7 +132,7 @@ fn result_row(column: GridColumn, cells: &[&ReportCell], link: &str) -> Markup {
             td { span.pill.(look) { (name) } }
             td { (column.name()) }
             td.wide.faint {
-                (column.description())
+                (column.description(subject))
                 @if let Verdict::NotRun(why) = &gravest.verdict {
                     div.reason { @if cells.len() > 1 { (gravest.check) ": " } (why) }
                 }
@@ -139,7 +141,7 @@ fn result_row(column: GridColumn, cells: &[&ReportCell], link: &str) -> Markup {
                 @if findings > 0 { a href=(link) { (counted(findings, "finding")) } }
                 @else if state == CheckState::Held {
                     @let times = cells.iter().map(|cell| if cell.judged > 0 { cell.judged } else { cell.cases });
-                    "judged " (thousands(times.fold(0, u64::saturating_add))) "×"
+                    "checked " (thousands(times.fold(0, u64::saturating_add))) "×"
                 }
             }
         }
@@ -202,7 +204,7 @@ fn agents(report: &Report, states: &[CheckState]) -> Markup {
                         (matrix::agent_cell(agent))
                         td.number { (BTreeSet::from_iter(cells.iter().map(|cell| &cell.device)).len()) }
                         (state_numbers(states, &count(cells.iter().copied())))
-                        td.number { @if let Some(percent) = SourceShare::of(files).statements.percent() { (percent) " %" } }
+                        td.number { @if let Some(percent) = SourceShare::of(files).percent() { (percent) " %" } }
                     }
                 } }
             } }

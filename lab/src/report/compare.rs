@@ -70,7 +70,7 @@ fn changes(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) 
             wrap_text(&harmless(&words), status.len() + 2, width)
         );
         if entry.worse || entry.status == FindingChange::NotComparable {
-            text += &format!("  again     {}\n", harmless(&finding.replay));
+            text += &format!("  again     {}\n", harmless(&finding.replay.to_string()));
         }
     }
     if !comparison.new_properties.is_empty() {
@@ -236,7 +236,7 @@ fn card(entry: &ComparedFinding, open: bool) -> maud::Markup {
                 dt { "seen in" } dd { (format!("{:.0} % of the runs", rate(finding) * 100.0)) }
                 @if let Some(reason) = &finding.expected { dt { "expected" } dd { (reason) } }
             }
-            (page::copyable("again", &finding.replay))
+            (page::copyable("again", &finding.replay.to_string()))
         }
     }
 }

@@ -17,11 +17,11 @@ pub(super) fn render(lines: &[MarkedLine], limit: usize, width: Option<u16>, pen
     let shown = window(lines, limit);
     let mut text = format!("  {}\n", pen.paint(TextRole::Faint, "dialogue"));
     if shown.start > 0 {
-        text += &format!("    … {} lines before\n", shown.start);
+        text += &format!("    … {} earlier lines\n", shown.start);
     }
     text.extend(lines.iter().take(shown.end).skip(shown.start).map(|line| event(line, limit, width, pen)));
     if shown.end < lines.len() {
-        text += &format!("    … {} lines after\n", lines.len() - shown.end);
+        text += &format!("    … {} later lines\n", lines.len() - shown.end);
     }
     text
 }
@@ -45,32 +45,41 @@ fn first_row_and_body(message: &str) -> String {
     Vec::from_iter(first.into_iter().chain(body)).join("\n")
 }
 
-/// Returns the first marked answer of the device and the request before it, each as one row with a label.
-pub(super) fn key_exchange(finding: &Finding) -> Vec<(&'static str, String)> {
+/// The answer that explains a finding and the request before it, each in one row.
+pub(super) struct KeyExchange {
+    /// It is empty if the device spoke first.
+    pub(super) request: String,
+    /// It begins with the reason why it is marked.
+    pub(super) answer: String,
+}
+
+fn is_marked_answer(line: &MarkedLine) -> bool {
+    line.is_marked() && line.side == Some(Side::Device)
+}
+
+/// Returns the first marked answer of the device with its request.
+pub(super) fn key_exchange(finding: &Finding) -> Option<KeyExchange> {
     // No single answer explains a silence, or a plug that the agent has forgotten.
     if finding.triggers.iter().any(|it| matches!(it, Condition::Silence | Condition::SeveralPlugs)) {
-        return Vec::new();
+        return None;
     }
 
     let lines = without_headers(finding);
-    let Some(index) = lines.iter().position(|line| line.is_marked() && line.side == Some(Side::Device))
-    else {
-        return Vec::new();
-    };
+    let index = lines.iter().position(is_marked_answer)?;
     let request = lines[..index].iter().rfind(|line| line.side == Some(Side::Agent));
 
     let in_one_row = |line: &MarkedLine| Vec::from_iter(line.words.split_whitespace()).join(" ");
     let answer = match &lines[index].note {
-        Some(note) => format!("{}: {}", note.trim_start_matches("says "), in_one_row(&lines[index])),
+        Some(note) => format!("{note}: {}", in_one_row(&lines[index])),
         None => in_one_row(&lines[index]),
     };
-    request
-        .map(|request| {
-            (if finding.promise.is_some() { "it sent" } else { "agent sent" }, in_one_row(request))
-        })
-        .into_iter()
-        .chain([("device said", answer)])
-        .collect()
+    Some(KeyExchange { request: request.map(in_one_row).unwrap_or_default(), answer })
+}
+
+/// Renders the first marked answer of the device as the dialogue shows it.
+pub(super) fn first_marked_answer(finding: &Finding, pen: TermPainter) -> String {
+    let answer = without_headers(finding).into_iter().find(is_marked_answer);
+    answer.map(|line| event(&line, 1, None, pen)).unwrap_or_default()
 }
 
 /// Chooses the events to show. Messages of HTTP take several rows each, so fewer of them are shown, but always the first marked one
@@ -175,7 +184,8 @@ mod tests {
         let statuses = ["200 OK"; 20].into_iter().chain(["503 Busy"]);
         finding.transcript.as_mut().unwrap().events.splice(1..3, statuses.flat_map(exchange));
         let text = render(&marked_dialogue::lines(&finding), 24, Some(80), TermPainter::plain());
-        let marked = "  >   0.000000 device ← HTTP/1.1 503 Busy   <- an error, and no state of the plug\n  \
+        let marked = "  >   0.000000 device ← HTTP/1.1 503 Busy   <- an error, without the state of the \
+                      plug\n  \
                       >                     Server: \\u{1b}[2J\n  >\n  >                     {}\n";
         assert!(text.contains(marked) && text.contains("\n                        Host: pdu\n"), "{text}");
         assert!(text.lines().count() <= 40 && text.contains("end off plug 3"), "{text}");

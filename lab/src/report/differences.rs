@@ -44,7 +44,7 @@ pub(super) fn groups(outcome: &RunOutcome, class: BreachClass) -> Vec<Vec<&Findi
 /// Returns the title of the differences that only real hardware can judge.
 pub(super) fn hardware_title(report: &Report) -> &'static str {
     if fails_for_hardware(report) {
-        "Check on hardware, which fails a strict run"
+        "Check on hardware (these fail the run because of --strict)"
     } else {
         "Check on hardware"
     }
@@ -73,7 +73,7 @@ pub(super) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pe
                 first.action,
                 agent_label(&first.agent).0,
                 first.device,
-                place::condition(first)
+                place::triggers(first)
             );
             text += &format!(
                 "{} {}\n",
@@ -85,12 +85,12 @@ pub(super) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pe
                 text += &format!("         at {}\n", harmless(&place::describe(at)));
             }
             if verbose {
-                text += &format!("         {}\n", harmless(&first.replay));
+                text += &format!("         {}\n", harmless(&first.replay.to_string()));
             }
         }
         if groups.len() > listed {
             text += &format!(
-                "… and {}; --verbose, --html and --json have them all\n",
+                "… and {}. Use --verbose, --html or --json to see them all.\n",
                 counted(groups.len() - listed, "more difference")
             );
         }

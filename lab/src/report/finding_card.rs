@@ -1,7 +1,7 @@
 //! Renders one finding as a card of the HTML page: what was seen, what the agent should have done, the true
 //! state of the plugs, the dialogue, and how to reproduce it.
 
-use fencelab_suites::{AgentCall, Finding, Report};
+use fencelab_suites::{AgentCall, Finding, Report, SubjectKind};
 use maud::{Markup, html};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
@@ -33,8 +33,8 @@ pub(super) fn render(
                     span { (name) ": " (finding.evidence) }
                     span.id.faint.mono { (finding.id) }
                 }
-                h4 { "See it again" }
-                (page::copyable("again", &finding.replay))
+                h4 { "Repeat this case" }
+                (page::copyable("again", &finding.replay.to_string()))
             }
         };
     }
@@ -54,11 +54,11 @@ pub(super) fn render(
             h4 { "True state of the plugs" }
             (timeline::render(finding))
             (evidence(finding))
-            (dialogue(&marked_dialogue::lines(finding)))
-            h4 { "See it again" }
-            (page::copyable("again", &finding.replay))
+            (dialogue(&marked_dialogue::lines(finding), finding.subject_kind()))
+            h4 { "Repeat this case" }
+            (page::copyable("again", &finding.replay.to_string()))
             details.upstream {
-                summary { "Text for an upstream bug report" }
+                summary { "Text for a bug report" }
                 (page::copyable("text", &bug_report::render(finding, report)))
             }
         }
@@ -74,17 +74,17 @@ fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
             @if finding.place != first.place {
                 @if let Some(at) = &finding.place { dt { "decided at" } dd { (source_page::place_link(report, at)) } }
             }
-            dt { (finding.noun()) " said" } dd { (finding_text::agent_output(finding)) }
+            dt { (finding.subject_kind().noun()) " said" } dd { (finding_text::agent_output(finding)) }
             @if let Some(exception) = &finding.said.swallowed { dt { "swallowed" } dd { (exception) } }
             dt { "true state" } dd { (plugs::describe(finding)) }
-            @if should != advice::for_finding(first).should { dt { (finding.noun()) " should" } dd { (should) } }
+            @if should != advice::for_finding(first).should { dt { (finding.subject_kind().noun()) " should" } dd { (should) } }
             dt { "condition" } dd { (place::condition(finding)) }
             @for source in place::sources(finding) { dt { "source" } dd { (source) } }
-            dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
+            dt { "fault" } dd { @if finding.fault.is_empty() { "none; this happens on a healthy device" } @else { code { (finding.fault) } }
                 @if finding.fault_unverified { " (the case was not run without it, so it may not be needed)" } }
-            dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))
+            dt { "case" } dd { (finding.action) " of " (plugs::requested(finding))
                 ", " (finding.power) " at the start, seed " (finding.seed) }
-            @if !circumstances.is_empty() { dt { "unusual" } dd { (circumstances.join("; ")) } }
+            @if !circumstances.is_empty() { dt { "settings" } dd { (circumstances.join("; ")) } }
             @if let Some(how) = super::finding_text::describe_repetition(finding) { dt { "repeated" } dd { (how) } }
             @if !finding.call.command.is_empty() { dt { "called as" } dd { (call(&finding.call)) } }
             @if let Some(neighbour) = &finding.neighbour { dt { "neighbour" } dd { (neighbour) } }
@@ -107,12 +107,12 @@ fn evidence(finding: &Finding) -> Markup {
     let omitted = reported.len().saturating_sub(ANSWERS);
     html! {
         h4 { "What the device reported" }
-        @if reported.is_empty() { p { "None: no answer of the device was about the plug's power." } }
+        @if reported.is_empty() { p { "The device never reported the state of the plug." } }
         @else { ul.told {
             @if omitted > 0 { li.faint { (omitted) " earlier answers" } }
             @for reported in reported.iter().skip(omitted) {
                 @let untrue = marked_dialogue::is_untrue(finding, reported);
-                li { span.at { (format!("{:.3} s", reported.at.as_secs_f64())) } " plug " (reported.plug) ": "
+                li { span.at { (format!("{:.3} s", reported.at.as_secs_f64())) } " " (plugs::name(finding, &reported.plug)) ": "
                     @match reported.power {
                         None => { span.pill.odd { "neither on nor off" } }
                         Some(power) => { span.pill.(if untrue { "bad" } else { "good" }) { (power) } @if untrue { " untrue" } }
@@ -123,25 +123,25 @@ fn evidence(finding: &Finding) -> Markup {
 }
 
 /// Renders the dialogue, which is open if it is short and folded if it is long.
-fn dialogue(lines: &[MarkedLine]) -> Markup {
+fn dialogue(lines: &[MarkedLine], subject: SubjectKind) -> Markup {
     html! {
         details open[lines.len() <= OPEN_LINES] {
             summary { "Dialogue, " (lines.len()) " lines" }
-            div.dialogue { table.mono { tbody { @for line in lines { (row(line)) } } } }
+            div.dialogue { table.mono { tbody { @for line in lines { (row(line, subject)) } } } }
         }
     }
 }
 
-fn row(line: &MarkedLine) -> Markup {
+fn row(line: &MarkedLine, subject: SubjectKind) -> Markup {
     let look = match line.sign {
         LineRole::Plain => "",
         LineRole::Evidence => "evidence",
         LineRole::Wrong => "offends",
     };
     let (class, who) = match line.side {
-        Some(fencelab_transcript::Side::Agent) => ("agent", "agent →"),
-        Some(fencelab_transcript::Side::Device) => ("device", "device ←"),
-        None => ("aside", ""),
+        Some(fencelab_transcript::Side::Agent) => ("agent", format!("{} →", subject.sender())),
+        Some(fencelab_transcript::Side::Device) => ("device", "device ←".to_owned()),
+        None => ("aside", String::new()),
     };
     html! {
         tr class=(look) {

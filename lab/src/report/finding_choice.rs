@@ -41,7 +41,7 @@ pub(crate) fn choose<'a>(
             return Err(VerbError::new(ExitKind::Input, words));
         }
         [] => (format!("{source} has no finding {prefix}"), findings),
-        several => (format!("{source} has {} findings that fit", several.len()), several.to_vec()),
+        several => (format!("{source} has {} matching findings", several.len()), several.to_vec()),
     };
     let line = |finding: &&Finding| {
         let Finding { id, agent, check, action, condition, .. } = finding;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_suites::{Property, ReportCell, Suite, Verdict};
+use fencelab_suites::{Property, ReportCell, SubjectKind, Suite, Verdict};
 
 use crate::outcome::RunOutcome;
 
@@ -56,13 +56,16 @@ impl GridColumn {
     }
 
     /// Returns what a pass means, in one sentence.
-    pub(crate) fn description(self) -> &'static str {
+    pub(crate) fn description(self, subject: SubjectKind) -> &'static str {
         match self {
-            GridColumn::Suite(Suite::Regression) => "recorded dialogues give the recorded result again",
-            GridColumn::Suite(_) => {
-                "each advertised action works on a healthy device, by stdin and by arguments"
+            GridColumn::Suite(Suite::Regression) => {
+                "each recorded action gives the same result as in its recording"
             }
-            GridColumn::Property(property) => property.description(),
+            GridColumn::Suite(_) => {
+                "each advertised action works on a healthy device, with options on standard input or as \
+                 arguments"
+            }
+            GridColumn::Property(property) => subject.requirement(property),
         }
     }
 }

@@ -108,15 +108,17 @@ fn subject(report: &Report) -> String {
 fn notes(outcome: &RunOutcome) -> Markup {
     let report = &outcome.report;
     let is_complete = report.fixed_set && report.coverage.iter().all(|pair| pair.played >= pair.planned);
+    let is_narrowed = report.coverage.iter().any(|pair| pair.narrowed);
     let note =
         |look: &str, label: &str, text: &str| html! { dt { span.pill.(look) { (label) } } dd { (text) } };
     html! {
         dl.notes {
             @match (completeness::describe_set(report), &report.nothing_to_test) {
                 (_, Some(why)) => (note("plain", "nothing to test", why)),
+                (Some(text), None) if is_complete && is_narrowed => (note("plain", "narrowed", &text)),
                 (Some(text), None) if is_complete => (note("good", "complete", &text)),
                 (Some(text), None) => (note("odd", "incomplete", &text)),
-                (None, None) => (note("plain", "no search", "The run did not finish the complete set of cases.")),
+                (None, None) => (note("plain", "no search", "This run did not search for faults.")),
             }
             @for trouble in &report.troubles { (note("bad", "trouble", trouble)) }
             @for missing in &report.not_observed { (note("bad", "not observed", report.without_agent_folder(missing))) }
@@ -129,8 +131,8 @@ fn notes(outcome: &RunOutcome) -> Markup {
             }
             @for fixed in &report.mended {
                 dt { span.pill.odd { "perhaps fixed" } }
-                dd { (fixed.check) " of " (fixed.agent) " on " (fixed.device) " was expected (" (fixed.reason)
-                    ") and did not show; see " code { (fixed.place) } }
+                dd { "A finding of " (fixed.check) " was expected for " (fixed.agent) " on " (fixed.device) " (" (fixed.reason)
+                    "), but did not occur; see " code { (fixed.place) } }
             }
         }
     }
@@ -143,7 +145,7 @@ fn figures(outcome: &RunOutcome) -> Markup {
         ul.figures {
             li { b { (thousands(report.cases())) } @if report.cases() == 1 { " case" } @else { " cases" } }
             (check_tables::totals(report))
-            @if let Some(percent) = share.statements.percent() { li { b { (percent) " %" } " of statements ran" } }
+            @if let Some(percent) = share.percent() { li { b { (percent) " %" } " of statements ran" } }
         }
     }
 }
@@ -163,7 +165,7 @@ fn about(outcome: &RunOutcome) -> Markup {
         }
         @if !report.devices.is_empty() {
             details open[report.devices.len() <= LISTED_DEVICES] {
-                summary { "How each device is known" }
+                summary { "Where the description of each device comes from" }
                 div.scroll { table.stacked { tbody {
                     @for device in &report.devices { tr { td { (device.id) } td.wide.faint { (device.provenance) } } }
                 } } }

@@ -27,7 +27,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
     text.extend(outcome.unconfirmed_danger().map(|words| format!("**{words}**\n\n")));
     text += &answer::for_markdown(&outcome.verdicts());
     text += &format!(
-        "{} on {} by {}\n",
+        "Ran {} on {} with {}\n",
         counted_cases(report.cases()),
         counted(report.devices.len(), "device"),
         span(&outcome.command)
@@ -69,7 +69,7 @@ fn for_hardware(outcome: &RunOutcome) -> String {
             first.place.as_ref().map_or_else(|| prose(&agent_label(&first.agent).0), location),
             span(first.action.name()),
             prose(&first.device),
-            prose(&place::condition(first)),
+            prose(&place::triggers(first)),
             span(&short_evidence(first).replace('\n', " ")),
             span(&first.id)
         )
@@ -139,18 +139,22 @@ fn section(title: &str, groups: &[Vec<&Finding>]) -> String {
         } else {
             format!("{} {}", span(first.action.name()), advice::symptom(first))
         };
-        let swallowed = first.said.swallowed.as_ref().map(|it| format!("It swallowed {}.\n\n", span(it)));
+        let swallowed = first
+            .said
+            .swallowed
+            .as_ref()
+            .map(|it| format!("The agent caught and hid this exception: {}.\n\n", span(it)));
         text += &format!(
             "\n**{}: {what}**{mark}\n\n{} on {}, {}{others}. {} ({}):{evidence}\n\n{}{}{}\n",
-            first.grade(),
+            cause_list::grade(group),
             prose(&agent_label(&first.agent).0),
             prose(&first.device),
-            prose(&place::condition(first)),
+            prose(&place::triggers(first)),
             span(&first.check),
             first.class,
             swallowed.unwrap_or_default(),
             source.unwrap_or_default(),
-            block(&first.replay)
+            block(&first.replay.to_string())
         );
     }
     text + &more(groups.len())
@@ -160,7 +164,7 @@ fn section(title: &str, groups: &[Vec<&Finding>]) -> String {
 fn more(all: usize) -> String {
     match all.saturating_sub(LISTED) {
         0 => String::new(),
-        left => format!("\n… and {left} more, which `--html` and `--json` have.\n"),
+        left => format!("\n… and {left} more. Use `--html` or `--json` to see them all.\n"),
     }
 }
 
@@ -177,7 +181,8 @@ mod tests {
             id: class.to_string(),
             class,
             evidence: evidence.to_owned(),
-            condition: "with <b>names</b>".to_owned(),
+            options: vec!["<b>names</b>=1".to_owned()],
+            condition: "with <b>names</b>=1".to_owned(),
             expected: (!class.is_failure()).then(|| "not worse".to_owned()),
             ..sample::finding(4)
         };
@@ -205,7 +210,8 @@ mod tests {
         let text = render(&outcome);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = [
-            "## ✗ fencelab: 1 worse, 1 to check on hardware, 1 expected, 1 better, 1 changed, and 1 changed line was not reached\n",
+            "## ✗ fencelab: worse, with 1 new finding, 1 difference to check on hardware, 1 expected \
+             finding, 1 improvement, 1 other change, and 1 changed line was not reached\n",
             "- fence_z wrote:\n  ```\n      def (:\n      SyntaxError: invalid syntax\n  ```\n",
             "- `/opt/fence_mine:3` was changed, and never ran: `return \"on\"`\n",
             "### Check on hardware",

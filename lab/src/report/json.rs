@@ -194,11 +194,9 @@ fn place_findings(report: &mut Report, findings: Vec<FindingEntry>) -> anyhow::R
     for FindingEntry { mut finding, .. } in findings {
         // Before format 1.5, a finding had no cases. Its suite and `by_name` then have to be read from its command.
         if finding.cases.is_empty() {
-            let words: Vec<&str> = finding.replay.split(' ').collect();
-            let suite =
-                words.windows(2).find(|pair| pair[0] == "--suite").map_or("properties", |pair| pair[1]);
+            let suite = finding.replay.option("--suite").unwrap_or(Suite::Properties.name());
             finding.suite = suite.parse().map_err(anyhow::Error::msg)?;
-            finding.by_name = words.contains(&"--by-name");
+            finding.by_name = finding.replay.has_flag("--by-name");
         }
 
         // The finding goes into the cell of its check, or else into the first cell of its suite.

@@ -101,7 +101,7 @@ fn describe(finding: &Finding) -> String {
         .as_ref()
         .map(|at| format!("decided at: {}\n{}\n", place::describe(at), place::excerpt(at).join("\n")));
     let source = source.unwrap_or_default();
-    let noun = finding.noun();
+    let noun = finding.subject_kind().noun();
     format!(
         "{}: {}\nfinding {}, {}\n{source}fault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\n{noun} said: {}\n{noun} should: {}\nagain: {}\n\n{}",
         finding.check,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_devices::spec::claims::REPORTED_KEY;
-use fencelab_suites::{Action, BreachClass, Finding, ReportedState};
+use fencelab_suites::{Action, BreachClass, Finding, ReportedState, SubjectKind};
 use fencelab_transcript::{ActionMark, EventKind, Side, TranscriptEvent};
 
 use super::misleading_line::{self, LastWord};
@@ -61,6 +61,7 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
     let over_http: BTreeSet<u32> =
         events.iter().filter(|event| dialogue::is_http(event)).map(|event| event.session).collect();
     let described = dialogue::lines(events);
+    let subject = finding.subject_kind();
     let mut lines = Vec::new();
     for (line, event) in described.iter().zip(events) {
         let may_report_state = if records_states {
@@ -70,7 +71,7 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
         };
         lines.push(MarkedLine {
             is_about_session: matches!(event.kind, EventKind::Open(_) | EventKind::Close(_)),
-            ..MarkedLine::from_dialogue(line, over_http.contains(&line.session), may_report_state)
+            ..MarkedLine::from_dialogue(line, subject, over_http.contains(&line.session), may_report_state)
         });
     }
 
@@ -119,7 +120,7 @@ fn mark_answers(
         if let Some(reported) = untrue {
             let reported_word = reported.power.map(|power| power.to_string()).unwrap_or_default();
             let actual = reported.power.map(|power| power.opposite().to_string()).unwrap_or_default();
-            let note = format!("says {reported_word}, but plug {} is {actual}", reported.plug);
+            let note = format!("reports {reported_word}, but plug {} is {actual}", reported.plug);
             line.mark(event, LineRole::Wrong, Some(&reported.plug), note);
             marked = true;
         } else if let Some(trouble) = trouble(event) {
@@ -154,13 +155,13 @@ fn mark_answers(
             (Some(_), _) => {
                 states.iter().map(|state| describe_report(state)).collect::<Vec<_>>().join(", and ")
             }
-            (None, LastWord::Garbage) => "these bytes are no text".to_owned(),
-            (None, LastWord::Refusal) => "an error, and no state of the plug".to_owned(),
-            (None, LastWord::Silence) => "this got no answer".to_owned(),
+            (None, LastWord::Garbage) => "these bytes are not text".to_owned(),
+            (None, LastWord::Refusal) => "an error, without the state of the plug".to_owned(),
+            (None, LastWord::Silence) => "this request got no answer".to_owned(),
             (None, LastWord::State | LastWord::NoState) => {
-                "the last answer about power, and it names no state of the plug".to_owned()
+                "the last answer about power, which does not give the state of the plug".to_owned()
             }
-            (None, LastWord::Unrelated) => "the last answer, and it says nothing about the plug".to_owned(),
+            (None, LastWord::Unrelated) => "the last answer, which says nothing about the plug".to_owned(),
         };
         let plug =
             reported.map(|reported| reported.plug.as_str()).or(finding.plugs.first().map(String::as_str));
@@ -194,8 +195,8 @@ fn fits_recorded_states(event: &TranscriptEvent, reported: &ReportedState) -> bo
 /// Describes what an answer reports about a plug.
 pub(crate) fn describe_report(reported: &ReportedState) -> String {
     match reported.power {
-        Some(power) => format!("says that plug {} is {power}", reported.plug),
-        None => format!("names neither on nor off for plug {}", reported.plug),
+        Some(power) => format!("reports that plug {} is {power}", reported.plug),
+        None => format!("reports neither on nor off for plug {}", reported.plug),
     }
 }
 
@@ -245,17 +246,18 @@ pub(crate) fn reported_name(power: Option<Power>) -> &'static str {
 
 impl MarkedLine {
     /// Returns an unmarked line. The text of an HTTP session keeps its rows.
-    fn from_dialogue(line: &DialogueLine, is_http: bool, may_report_state: bool) -> Self {
+    fn from_dialogue(
+        line: &DialogueLine,
+        subject: SubjectKind,
+        is_http: bool,
+        may_report_state: bool,
+    ) -> Self {
         let words = match &line.screen {
             Some(rows) if is_http => rows.join("\n").trim_end().to_owned(),
             _ => line.text.clone(),
         };
         let indented = words.replace('\n', &format!("\n{:20}", ""));
-        let sender = match line.side {
-            Some(Side::Agent) => "agent  →",
-            Some(Side::Device) => "device ←",
-            None => "       ·",
-        };
+        let sender = dialogue::sender(line.side, subject);
         Self {
             at: Some(line.at),
             side: line.side,
@@ -311,7 +313,7 @@ mod tests {
         // Plug 1 is the first of the plant, and off; plug 3 was asked for, and is on.
         let finding = sample::finding(8);
         let (sign, note) = marks(&finding).remove(0);
-        assert_eq!((sign, note.as_str()), (LineRole::Wrong, "says off, but plug 3 is on"));
+        assert_eq!((sign, note.as_str()), (LineRole::Wrong, "reports off, but plug 3 is on"));
         assert_eq!(marks(&finding)[1].0, LineRole::Wrong, "the end of the agent");
     }
 
@@ -322,7 +324,7 @@ mod tests {
         let (sign, note) = marks(&finding).remove(0);
         assert_eq!(
             (sign, note.as_str()),
-            (LineRole::Evidence, "the last answer, and it says nothing about the plug")
+            (LineRole::Evidence, "the last answer, which says nothing about the plug")
         );
     }
 
@@ -331,7 +333,7 @@ mod tests {
         let mut finding = sample::finding(8);
         finding.told[0].power = None;
         let (sign, note) = marks(&finding).remove(0);
-        assert_eq!((sign, note.as_str()), (LineRole::Evidence, "names neither on nor off for plug 3"));
+        assert_eq!((sign, note.as_str()), (LineRole::Evidence, "reports neither on nor off for plug 3"));
     }
 
     #[test]
@@ -340,7 +342,7 @@ mod tests {
         finding.plugs.push(String::from("1"));
         finding.told.push(ReportedState { plug: String::from("1"), ..finding.told[0].clone() });
         finding.told[0].power = Some(Power::On);
-        assert_eq!(marks(&finding)[0].1, "says that plug 3 is on, and says that plug 1 is off");
+        assert_eq!(marks(&finding)[0].1, "reports that plug 3 is on, and reports that plug 1 is off");
     }
 
     #[test]

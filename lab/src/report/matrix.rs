@@ -107,7 +107,7 @@ pub(super) fn render(
             div.scroll.tall { table.squares {
                 thead { tr {
                     th { "device" } th { "agent" }
-                    @for column in &columns { th.square title=(column.description()) { span { (column.name()) } } }
+                    @for column in &columns { th.square title=(column.description(outcome.report.subject_kind())) { span { (column.name()) } } }
                 } }
                 tbody { @for row in &rows {
                     tr data-names={ (row.device) " " (row.agent) " " (agent_label(row.agent).1) } {
@@ -120,12 +120,12 @@ pub(super) fn render(
                 } }
             } }
             ul.legend.signs.faint {
-                li { span.ok { "✓" } " held" }
+                li { span.ok { "✓" } " passed" }
                 li { span.pill.bad { "n" } " findings" }
                 li { span.pill.odd { "n" } " expected findings" }
                 li { span.unseen { "?" } " not observed" }
                 li { "· skipped" }
-                li { "Point at a sign for the reason." }
+                li { "Hover over a symbol to see the reason." }
             }
         }
     }
@@ -147,7 +147,7 @@ fn cell(
     let name = column.name();
     html! {
         @if square.holds() {
-            td.square.ok title={ (name) ": judged " (square.judged) "×" } { "✓" }
+            td.square.ok title={ (name) ": checked " (square.judged) "×" } { "✓" }
         } @else if square.unexpected + square.expected > 0 {
             td.square title=(name) {
                 @if square.unexpected > 0 { a.pill.bad href=(anchors.link(row, column, false)) { (square.unexpected) } }

@@ -103,7 +103,7 @@ pub(super) fn percent(value: f64) -> String {
 pub(super) fn foot() -> Markup {
     html! {
         footer {
-            "fencelab " (env!("CARGO_PKG_VERSION")) ". Verdicts are based on what the plug did, not on what the agent said."
+            "fencelab " (env!("CARGO_PKG_VERSION")) ". Verdicts are based on the true power state, not on the reported one."
         }
     }
 }

@@ -69,12 +69,13 @@ pub(super) fn source_line(text: &str) -> String {
 /// Says what shows that the line of a finding is the right one, or else what is known of its function.
 pub(super) fn evidence(finding: &Finding) -> Option<String> {
     match (&finding.place, &finding.function) {
-        (Some(place), _) => Some(
-            place.evidence.map_or("an earlier release has guessed this line", |it| it.describe()).to_owned(),
-        ),
-        (None, Some(function)) => {
-            Some(format!("no line is proved; the run parts from a passing one in {function}"))
+        (Some(place), _) => {
+            let evidence = place.evidence.map(|it| finding.subject_kind().line_evidence(it));
+            Some(evidence.unwrap_or("this line is a guess by an earlier release of fencelab").to_owned())
         }
+        (None, Some(function)) => Some(format!(
+            "the exact line is not known; this run first differs from a passing run in {function}"
+        )),
         (None, None) => None,
     }
 }
@@ -99,8 +100,16 @@ pub(super) fn basis_name(basis: ConditionBasis) -> &'static str {
 
 /// Returns the condition of a finding, followed by how real it is if the report says that.
 pub(super) fn condition(finding: &Finding) -> String {
-    let basis = finding.basis.map(|basis| format!(" ({})", basis_name(basis)));
-    finding.condition.clone() + &basis.unwrap_or_default()
+    finding.condition.clone() + &basis_suffix(finding)
+}
+
+/// Like [`condition`], but in the plain words of a title, and with only what the finding needs.
+pub(super) fn triggers(finding: &Finding) -> String {
+    finding.describe_triggers() + &basis_suffix(finding)
+}
+
+fn basis_suffix(finding: &Finding) -> String {
+    finding.basis.map(|basis| format!(" ({})", basis_name(basis))).unwrap_or_default()
 }
 
 #[cfg(test)]

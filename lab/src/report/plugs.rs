@@ -4,8 +4,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencelab_suites::Finding;
 use fencelab_suites::model::timeline::ChangeCause;
+use fencelab_suites::{Finding, SubjectKind};
 
 use super::marked_dialogue::is_untrue;
 
@@ -81,10 +81,10 @@ pub(crate) fn describe(finding: &Finding) -> String {
     let mut words: Vec<String> = absent.map(|plug| format!("the device has no plug {plug}")).collect();
     words.extend(plugs.iter().map(|plug| describe_plug(finding, plug)));
     if omitted > 0 {
-        words.push(format!("{omitted} more plugs moved, or were reported wrongly"));
+        words.push(format!("{omitted} more plugs changed state or were reported wrongly"));
     }
     if plugs.is_empty() {
-        words.push(String::from("no plug moved"));
+        words.push(String::from("no plug changed state"));
     }
     words.join("; ")
 }
@@ -99,19 +99,34 @@ fn describe_plug(finding: &Finding, plug: &str) -> String {
         .truth
         .plug_changes(plug)
         .map(|change| {
-            let by = match change.by {
-                ChangeCause::Command => "by command",
-                ChangeCause::Device => "by itself",
-                ChangeCause::Control => "by the lab",
-            };
-            format!("{} at {:.3} s {by}", change.power, change.at.as_secs_f64())
+            let (power, at) = (change.power, change.at.as_secs_f64());
+            match change.by {
+                ChangeCause::Command => format!("was switched {power} at {at:.3} s"),
+                ChangeCause::Device => format!("went {power} by itself at {at:.3} s"),
+                ChangeCause::Control => format!("was switched {power} by fencelab at {at:.3} s"),
+            }
         })
         .collect();
+    let name = name(finding, plug);
     if changes.is_empty() {
-        format!("plug {plug} was {start} all the time")
+        format!("{name} was {start} all the time")
     } else {
-        format!("plug {plug} was {start}, then {}", changes.join(", "))
+        format!("{name} was {start}, then {}", changes.join(", then "))
     }
+}
+
+/// Names the plugs that the action was requested for, as in `plugs 1, 13`.
+pub(super) fn requested(finding: &Finding) -> String {
+    match finding.plugs.as_slice() {
+        [only] => name(finding, only),
+        several => format!("plugs {}", several.join(", ")),
+    }
+}
+
+/// Returns what a text calls a plug. The user of a command that switches a BMC has never named one.
+pub(super) fn name(finding: &Finding, plug: &str) -> String {
+    let is_server = finding.subject_kind() == SubjectKind::Command && finding.truth.initial.len() == 1;
+    if is_server { "the server".to_owned() } else { format!("plug {plug}") }
 }
 
 #[cfg(test)]
@@ -136,7 +151,7 @@ mod tests {
         finding.truth.started = Duration::ZERO;
         let answer = ReportedState { at: Duration::ZERO, plug: "3".to_owned(), power: Some(Power::On) };
 
-        assert_eq!(describe(&finding), "plug 3 was on, then off at 0.000 s by command");
+        assert_eq!(describe(&finding), "plug 3 was on, then was switched off at 0.000 s");
         assert!(!is_untrue(&finding, &answer));
     }
 
@@ -148,11 +163,11 @@ mod tests {
             finding.truth.with_change(Duration::from_millis(1500), "12", Power::Off, ChangeCause::Command);
         assert_eq!(
             describe(&finding),
-            "plug 3 was on all the time; plug 12 was on, then off at 1.500 s by command"
+            "plug 3 was on all the time; plug 12 was on, then was switched off at 1.500 s"
         );
         finding = sample::finding(24);
         finding.plugs = vec![String::from("99")];
         finding.told.clear();
-        assert_eq!(describe(&finding), "the device has no plug 99; no plug moved");
+        assert_eq!(describe(&finding), "the device has no plug 99; no plug changed state");
     }
 }

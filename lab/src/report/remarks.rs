@@ -87,22 +87,28 @@ fn for_findings<'a>(report: &'a Report, findings: &[&'a Finding], root: &Path) -
             first.action,
             agent_label(&first.agent).0,
             first.device,
-            place::condition(first),
+            place::triggers(first),
             first.evidence
         ),
-        format!("The {} should {}.", first.noun(), advice::for_finding(first).should),
+        format!("The {} should {}.", first.subject_kind().noun(), advice::for_finding(first).should),
     ];
     if first.is_static() {
         lines[0] = format!("{}: {}", agent_label(&first.agent).0, first.evidence);
     }
-    lines.extend(first.said.swallowed.iter().map(|exception| format!("It swallowed {exception}.")));
+    lines.extend(
+        first
+            .said
+            .swallowed
+            .iter()
+            .map(|exception| format!("The agent caught and hid this exception: {exception}.")),
+    );
     if let Some(source) = &first.place {
-        lines.push(format!("It was decided at {}.", place::describe(source)));
+        lines.push(format!("The result was decided at {}.", place::describe(source)));
     }
     if !others.is_empty() {
         lines.push(format!("This cause has {}.", counted(findings.len(), "finding")));
     }
-    lines.push(format!("To see it again: {}", first.replay));
+    lines.push(format!("To repeat the case: {}", first.replay));
     Some(SourceRemark {
         level,
         rule: &first.check,
@@ -163,7 +169,7 @@ fn for_untested_file<'a>(report: &Report, lines: &'a [UnreachedLine]) -> Option<
     let omission = report.omitted.iter().find(|it| it.agents.iter().any(|agent| name == agent.as_str()));
     let reason = omission.map_or("see the summary", |omission| &omission.reason);
 
-    let words = format!("No case is known to have run the changes of this file: {reason}.");
+    let words = format!("The changes in this file were not tested: {reason}.");
     Some(SourceRemark { path: Some(&first.path), line: first.line.max(1), ..for_trouble(&words) })
 }
 

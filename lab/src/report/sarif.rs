@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_suites::{Property, SourcePlace};
+use fencelab_suites::{Property, SourcePlace, SubjectKind};
 use serde_json::{Value, json};
 
 use super::place::{basis_name, shown_path};
@@ -34,7 +34,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
             "tool": {"driver": {
                 "name": "fencelab",
                 "version": env!("CARGO_PKG_VERSION"),
-                "rules": rules.into_iter().map(rule).collect::<Vec<_>>(),
+                "rules": rules.into_iter().map(|id| rule(id, report.subject_kind())).collect::<Vec<_>>(),
             }},
             "invocations": [{
                 "commandLine": outcome.command,
@@ -47,7 +47,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
     format!("{log:#}\n")
 }
 
-fn rule(id: &str) -> Value {
+fn rule(id: &str, subject: SubjectKind) -> Value {
     let (description, help) = match id {
         UNREACHED_RULE => (
             "each changed line and branch runs in a case of the comparison",
@@ -66,8 +66,8 @@ fn rule(id: &str) -> Value {
             "The result may depend on timing. Run the command in the message on an idle machine.",
         ),
         _ => (
-            id.parse::<Property>().map_or(id, |property| property.description()),
-            "The message says what the agent should do, and ends with a command that runs the case again.",
+            id.parse::<Property>().map_or(id, |property| subject.requirement(property)),
+            "The message says how to fix the problem, and ends with a command that repeats the case.",
         ),
     };
     json!({

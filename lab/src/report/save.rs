@@ -15,8 +15,7 @@ use crate::{input, output};
 /// The end of the name of a file that holds one finding, for `fencelab reproduce`.
 const FINDING_SUFFIX: &str = ".finding.json";
 
-/// Saves every unexpected finding. Returns the paths of the transcripts by each finding's replay command,
-/// which is unique.
+/// Saves every unexpected finding. Returns the paths of the transcripts by the id of each finding.
 pub(crate) fn save_all<'a>(
     outcome: &'a RunOutcome,
     folder: &Path,
@@ -37,7 +36,7 @@ pub(crate) fn save_all<'a>(
         let text = bug_report::render(finding, &outcome.report)
             + &bug_report::reproducer_hint(finding, &shell_quote(&folder.to_string_lossy()));
         output::to_file(&folder.join(format!("{name}.md")), text.as_bytes())?;
-        saved.insert(finding.replay.as_str(), path);
+        saved.insert(finding.id.as_str(), path);
     }
     Ok(saved)
 }

@@ -69,7 +69,7 @@ fn answer(finding: &Finding) -> Option<&'static str> {
 }
 
 /// Returns a list such as `a, b or c`.
-fn join(parts: &[impl AsRef<str>], conjunction: &str) -> String {
+pub(super) fn join(parts: &[impl AsRef<str>], conjunction: &str) -> String {
     match Vec::from_iter(parts.iter().map(AsRef::as_ref)).split_last() {
         Some((last, [])) => (*last).to_owned(),
         Some((last, before)) => format!("{} {conjunction} {last}", before.join(", ")),

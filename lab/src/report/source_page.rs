@@ -75,7 +75,7 @@ pub(super) fn render(report: &Report, first_findings: &[&Finding], anchors: &Fin
         }
     }
     let mut files: Vec<(usize, &SourceCoverage)> = report.sources.iter().enumerate().collect();
-    let percent = |file| SourceShare::of([file]).statements.percent();
+    let percent = |file| SourceShare::of([file]).percent();
     files.sort_by_cached_key(|&(_, file)| (file.library, percent(file), &file.path));
     html! {
         @if let Some(sentences) = source_share::sentences(report) {

@@ -9,6 +9,9 @@ use super::agent_label;
 /// How many agents are named for one reason, and how many reasons are given.
 const NAMED: usize = 3;
 
+/// A file with fewer statements than this leaves its work to another program, so a percentage would mislead.
+const FEWEST_STATEMENTS: usize = 3;
+
 /// A number of statements or branches, and how many of them were reached.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) struct ReachedPart {
@@ -23,7 +26,7 @@ impl ReachedPart {
     }
 
     /// Returns the share, or `None` if there is nothing to reach. It is rounded down, so that 100 means all.
-    pub(super) fn percent(self) -> Option<usize> {
+    fn percent(self) -> Option<usize> {
         (self.reached * 100).checked_div(self.all)
     }
 
@@ -42,14 +45,14 @@ pub(super) struct SourceShare {
 }
 
 impl SourceShare {
-    /// Counts what is in functions, because imports and definitions run in every case. A script without functions counts as a whole.
+    /// Counts what is in functions, because imports and definitions run in every case. A script that does most of its
+    /// work outside of functions counts as a whole.
     pub(super) fn of<'a>(files: impl IntoIterator<Item = &'a SourceCoverage>) -> Self {
         let mut share = Self::default();
         for file in files {
-            let has_functions = file.statements.iter().any(|statement| statement.function.is_some());
-            for statement in
-                file.statements.iter().filter(|statement| statement.function.is_some() || !has_functions)
-            {
+            let in_functions = file.statements.iter().filter(|it| it.function.is_some()).count();
+            let counts_all = in_functions * 2 < file.statements.len();
+            for statement in file.statements.iter().filter(|it| counts_all || it.function.is_some()) {
                 share.statements.count(statement.ran);
                 statement.branches.iter().for_each(|taken| share.branches.count(*taken));
             }
@@ -57,8 +60,14 @@ impl SourceShare {
         share
     }
 
-    /// Returns a text such as `80 % of 120 statements and 61 % of 44 branches`, or `None` without statements.
+    /// Returns the share of the statements that ran, or `None` if there are too few to measure.
+    pub(super) fn percent(self) -> Option<usize> {
+        self.statements.percent().filter(|_| self.statements.all >= FEWEST_STATEMENTS)
+    }
+
+    /// Returns a text such as `80 % of 120 statements and 61 % of 44 branches`, or `None` if there are too few statements.
     pub(super) fn describe(self) -> Option<String> {
+        self.percent()?;
         let statements = self.statements.describe("statement", "statements")?;
         match self.branches.describe("branch", "branches") {
             Some(branches) => Some(format!("{statements} and {branches}")),
@@ -86,7 +95,12 @@ pub(super) fn sentences(report: &Report) -> Option<String> {
 /// Returns the sentence on the agents' own files, which names the agent with the lowest coverage.
 fn describe_agents(report: &Report) -> Option<String> {
     let agent_files: Vec<&SourceCoverage> = report.sources.iter().filter(|file| !file.library).collect();
-    let share = SourceShare::of(agent_files.iter().copied()).describe()?;
+    let Some(share) = SourceShare::of(agent_files.iter().copied()).describe() else {
+        let file = agent_label(&agent_files.first()?.path).0;
+        return Some(format!(
+            "Coverage was not measured, because {file} has almost no statements that can be traced."
+        ));
+    };
 
     let mut files_by_agent: BTreeMap<&str, Vec<&SourceCoverage>> = BTreeMap::new();
     for file in agent_files {
@@ -96,7 +110,7 @@ fn describe_agents(report: &Report) -> Option<String> {
     }
     let mut percent_and_name = Vec::new();
     for (agent, files) in files_by_agent {
-        if let Some(percent) = SourceShare::of(files).statements.percent() {
+        if let Some(percent) = SourceShare::of(files).percent() {
             let (name, _) = agent_label(agent);
             percent_and_name.push((percent, name));
         }
@@ -107,7 +121,7 @@ fn describe_agents(report: &Report) -> Option<String> {
         None => format!("Coverage: {share}."),
         Some((_, name)) if agents == 1 => format!("Coverage of {name}: {share}."),
         Some((lowest, name)) => {
-            format!("Coverage of {agents} agents: {share}; {name} has the least, {lowest} %.")
+            format!("Coverage of {agents} agents: {share}; the lowest is {name} with {lowest} %.")
         }
     })
 }
@@ -147,12 +161,12 @@ mod tests {
         let mut report = sample::report();
         assert_eq!(sentences(&report), None);
         let mut library = SourceCoverage { library: true, ..sample::source() };
-        library.statements.retain(|statement| statement.branches.is_empty());
+        library.statements.iter_mut().for_each(|statement| statement.branches.clear());
         report.sources = vec![sample::source(), library];
         assert_eq!(
             sentences(&report).unwrap(),
             "Coverage of fence_mine: 66 % of 3 statements and 50 % of 2 branches. \
-             Coverage of the shared library: 50 % of 2 statements."
+             Coverage of the shared library: 66 % of 3 statements."
         );
     }
 
@@ -161,6 +175,28 @@ mod tests {
         let mut script = sample::source();
         script.statements.iter_mut().for_each(|statement| statement.function = None);
         assert_eq!(SourceShare::of([&script]).statements, ReachedPart { reached: 3, all: 4 });
+    }
+
+    #[test]
+    fn a_script_with_one_small_function_counts_as_a_whole() {
+        let mut script = sample::source();
+        script.statements[..3].iter_mut().for_each(|statement| statement.function = None);
+        assert_eq!(
+            SourceShare::of([&script]).describe().unwrap(),
+            "75 % of 4 statements and 50 % of 2 branches"
+        );
+    }
+
+    #[test]
+    fn a_wrapper_of_one_statement_gets_no_percentage() {
+        let mut report = sample::report();
+        report.sources = vec![sample::source()];
+        report.sources[0].statements.truncate(1);
+
+        assert_eq!(
+            sentences(&report).unwrap(),
+            "Coverage was not measured, because fence_mine has almost no statements that can be traced."
+        );
     }
 
     #[test]
@@ -176,7 +212,8 @@ mod tests {
         }
         assert_eq!(
             sentences(&report).unwrap(),
-            "Coverage of 40 agents: 99 % of 120 statements and 50 % of 80 branches; fence_7 has the least, 66 %. \
+            "Coverage of 40 agents: 99 % of 120 statements and 50 % of 80 branches; the lowest is fence_7 \
+             with 66 %. \
              Coverage is unknown for c00, c01, c02 and 37 more (it is neither Python nor bash)."
         );
     }

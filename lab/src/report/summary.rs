@@ -6,9 +6,10 @@ use std::path::PathBuf;
 
 use fencelab_suites::{Excuse, Finding, Report, Safety, SearchEnd, Suite};
 
+use super::field_list::FieldList;
 use super::{answer, cause_list, differences, finding_text, source_share, table, unreached};
 use crate::outcome::{RunOutcome, completeness};
-use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
+use crate::terminal::{TermPainter, harmless, wrap_text};
 use crate::wording::counted_cases;
 
 /// The width of the answer and the causes in a log, which has no width of its own.
@@ -30,7 +31,7 @@ pub(crate) struct SummaryOptions<'a> {
     pub(crate) runs: &'a str,
 }
 
-/// Renders the report. `saved` has the path of each finding's transcript, by its replay command. `baseline`
+/// Renders the report. `saved` has the path of each finding's transcript, by its id. `baseline`
 /// is the text of the comparison with a baseline.
 pub(crate) fn render(
     outcome: &RunOutcome,
@@ -50,8 +51,12 @@ pub(crate) fn render(
     let mut causes = outcome.harmful_causes();
     causes.retain(|findings| is_search || findings.iter().any(|finding| finding.expected.is_some()));
 
+    // The first line is not wrapped, so that `head -1` prints the whole answer.
+    let mut opening = answer::opening(outcome).map(|it| harmless(&it) + "\n").unwrap_or_default();
+    opening.extend(outcome.unconfirmed_danger().map(|it| wrap_text(it, 0, narrow.width) + "\n"));
+
     let mut parts = vec![
-        outcome.unconfirmed_danger().map(|it| wrap_text(it, 0, narrow.width) + "\n").unwrap_or_default(),
+        opening,
         answer::for_terminal(&verdicts, verbose, narrow.width, pen),
         view.runs.strip_suffix('\n').filter(|runs| runs.ends_with('\n')).unwrap_or(view.runs).to_owned(),
         unreached::render(report, verbose, width, pen),
@@ -86,9 +91,10 @@ fn has_played_cases(report: &Report) -> bool {
 
 fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOptions<'_>) -> String {
     let mut text = finding_text::render(finding, DIALOGUE, view.width, view.pen);
-    if let Some(path) = saved.get(finding.replay.as_str()) {
-        let name = view.pen.paint(TextRole::Faint, format_args!("{:<12}", "saved"));
-        text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
+    if let Some(path) = saved.get(finding.id.as_str()) {
+        let mut fields = FieldList::new(finding.subject_kind(), view.width, view.pen);
+        fields.add_code("saved", &path.display().to_string());
+        text += &fields.into_text();
     }
     text
 }
@@ -99,7 +105,7 @@ fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>
     let is_known = |finding: &&Finding| {
         matches!(finding.excuse, Some(Excuse::Listed | Excuse::KnownBug | Excuse::LibraryBug))
     };
-    let known = "Known bugs do not fail this run. With --no-expected they do.";
+    let known = "Known bugs do not fail this run. To make them fail it, add --no-expected.";
     let has_real_time = report.coverage.iter().any(|coverage| !coverage.clock.real_time.is_empty());
     let sentences = [
         report.findings().iter().any(is_known).then(|| known.to_owned()),
@@ -121,13 +127,13 @@ fn skipped_confirmations(findings: &[&Finding]) -> Option<String> {
     let ids = Vec::from_iter(skipped.map(|finding| finding.id.as_str())).join(", ");
     (!ids.is_empty()).then(|| {
         format!(
-            "Seen only in virtual time, because a repetition would take minutes: {ids}. To confirm a finding, \
-             add --real-time to its command."
+            "These findings were seen only in virtual time, because repeating them in real time would take \
+             minutes: {ids}. To confirm a finding, add --real-time to its command."
         )
     })
 }
 
-/// Names the findings whose confirmation was spoilt by load, because most findings are not shown in full.
+/// Names the findings that the machine was too busy to confirm, because most findings are not shown in full.
 fn spoilt_confirmations(findings: &[&Finding]) -> Option<String> {
     let spoilt = findings.iter().filter(|finding| finding.spoilt_confirmation.is_some());
     let ids: Vec<&str> = spoilt.map(|finding| finding.id.as_str()).collect();
@@ -136,8 +142,8 @@ fn spoilt_confirmations(findings: &[&Finding]) -> Option<String> {
     }
 
     Some(format!(
-        "The machine was too busy to confirm {} in real time. What virtual time has shown still counts. \
-         To confirm it, run again on an idle machine.",
+        "The machine was too busy to confirm {} in real time. The result from virtual time still counts. To \
+         confirm it, repeat the run on an idle machine.",
         ids.join(", ")
     ))
 }
@@ -155,9 +161,11 @@ fn search_end(report: &Report) -> Option<String> {
         SearchEnd::FirstFinding => {
             format!("The search ended at its first finding, within its limit of {cases}.")
         }
-        SearchEnd::Worse => String::from("The comparison ended early, because the agent is worse."),
-        SearchEnd::Budget => format!("The time budget ended the search before its limit of {cases}."),
-        SearchEnd::Interrupt => format!("The search was interrupted before its limit of {cases}."),
+        SearchEnd::Worse => {
+            String::from("The comparison ended early, because the new version was already found to be worse.")
+        }
+        SearchEnd::Budget => format!("The search ran out of time before it reached its limit of {cases}."),
+        SearchEnd::Interrupt => format!("The search was interrupted before it reached its limit of {cases}."),
     })
 }
 
@@ -183,7 +191,7 @@ mod tests {
             if *condition == EXOTIC {
                 finding.shape = "names=nested".to_owned();
             }
-            finding.replay = String::from("fencelab test acme/pdu --suite properties --fault 'drop'");
+            finding.replay = String::from("fencelab test acme/pdu --suite properties --fault 'drop'").into();
             finding
         });
         sample::outcome(Property::NoFalseOff.name(), findings.collect())
@@ -224,7 +232,9 @@ mod tests {
         let lines: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
         assert!(lines <= 40, "{lines} lines: {text}");
         assert!(
-            text.ends_with("23 findings (3 causes): 0 checks held, 1 broken; 40 cases in 0.0 s, seed 1\n"),
+            text.ends_with(
+                "23 findings (3 causes). 0 checks passed and 1 failed; 40 cases in 0.0 s, seed 1\n"
+            ),
             "{text}"
         );
     }
@@ -253,7 +263,9 @@ mod tests {
         assert!(shown(&run, false).starts_with("fence_mine on acme/pdu: SAFE."));
 
         run.report.coverage[0].narrowed = true;
-        assert!(shown(&run, false).starts_with("fence_mine on acme/pdu: UNDECIDED."));
+        let text = shown(&run, false).replace('\n', " ");
+        assert!(text.starts_with("fence_mine on acme/pdu: UNDECIDED."), "{text}");
+        assert!(text.contains("the options selected only some") && !text.contains("not finished"), "{text}");
     }
 
     #[test]
@@ -274,6 +286,28 @@ mod tests {
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
         assert!(shown(&run, false).replace('\n', " ").contains("reported \"off\" (faults: stale)."));
+    }
+
+    #[test]
+    fn a_finding_without_a_source_has_the_word_of_its_verdict() {
+        let finding = Finding { basis: Some(ConditionBasis::Possible), ..sample::finding(4) };
+        let outcome = sample::outcome("no-false-off", vec![finding]);
+
+        for verbose in [false, true] {
+            let text = shown(&outcome, verbose).to_lowercase();
+            assert!(text.matches("possibly unsafe").count() >= 2, "{text}");
+            assert!(!text.replace("possibly unsafe", "").contains("unsafe"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_comparison_gives_its_answer_in_the_first_line() {
+        let text = shown(&sample::outcome("same-behaviour", vec![sample::finding(4)]), false);
+
+        assert_eq!(
+            text.lines().next(),
+            Some("Compared with the earlier version: worse, with 1 new finding.")
+        );
     }
 
     #[test]
@@ -351,7 +385,9 @@ mod tests {
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = ["/opt/fence_mine:3 was changed, and never ran", "\nCheck on hardware", "\nBetter than"];
         assert!(
-            at("Changed lines") == 0 && order.map(at).is_sorted() && !text.contains("agent should"),
+            at("Compared with the earlier version: ") == 0
+                && order.map(at).is_sorted()
+                && !text.contains("agent should"),
             "{text}"
         );
     }
@@ -359,7 +395,7 @@ mod tests {
     #[test]
     fn only_a_run_that_observed_everything_says_that_all_holds() {
         let mut clean = outcome(&[]);
-        assert!(shown(&clean, false).contains("\nall passed: 1 check held; "));
+        assert!(shown(&clean, false).contains("\nall passed: 1 check passed; "));
         assert!(!shown(&clean, false).contains('│') && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");

@@ -2,8 +2,8 @@
 
 use fencelab_suites::{ReportCell, Verdict};
 
-use super::agent_label;
 use super::grid::{GridColumn, GridRow, GridSquare};
+use super::{agent_label, similarities};
 use crate::outcome::{RunGrade, RunOutcome};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
@@ -19,7 +19,8 @@ const NO_BREAK_SPACE: char = '\u{a0}';
 /// Renders a row for each agent and device.
 pub(crate) fn render(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) -> String {
     let columns = outcome.columns();
-    let mut table = TextTable::new(["device", "agent", "findings", "held"]).may_drop(&["held"]);
+    let noun = outcome.report.subject_kind().noun();
+    let mut table = TextTable::new(["device", noun, "findings", "passed"]).may_drop(&["passed"]);
     let mut last_device = "";
     for row in outcome.rows() {
         let (name, origin) = agent_label(row.agent);
@@ -45,20 +46,20 @@ pub(crate) fn checks(outcome: &RunOutcome, width: Option<u16>) -> String {
     let line = |cell: &ReportCell| {
         let result = match &cell.verdict {
             Verdict::Pass => {
-                format!("held: {}", cell.evidence.as_deref().unwrap_or("the report has no evidence"))
+                format!("passed: {}", cell.evidence.as_deref().unwrap_or("the report has no evidence"))
             }
             Verdict::Fail | Verdict::Expected => {
-                format!("broken: {}", counted(cell.findings.len(), "finding"))
+                format!("failed: {}", counted(cell.findings.len(), "finding"))
             }
             Verdict::NotRun(why) if cell.skipped => format!("skipped: {why}"),
             Verdict::NotRun(why) => format!("not observed: {why}"),
         };
         let words = format!(
-            "{} on {}, {} {} {result}",
+            "{} on {}: {} ({}) {result}",
             agent_label(&cell.agent).0,
             cell.device,
-            cell.suite,
-            cell.check
+            cell.check,
+            cell.suite
         );
         wrap_text(&harmless(&words), 2, width) + "\n"
     };
@@ -81,7 +82,8 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
     for omitted in &outcome.report.omitted {
         note(TextRole::Odd, "not tested:", &format!("{}: {}", omitted.reason, omitted.agents.join(", ")));
     }
-    if let Some(why) = &outcome.report.nothing_to_test {
+    // Outside a comparison, the first line of the report says this.
+    if let Some(why) = outcome.report.nothing_to_test.as_ref().filter(|_| outcome.is_comparison()) {
         note(TextRole::Faint, "note:", why);
     }
     if !outcome.missing.is_empty() {
@@ -92,8 +94,10 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
     }
     for coverage in &outcome.report.coverage {
         if let Some(column) = &coverage.plugs_by {
-            let words =
-                format!("{} on {} was given each plug by its {column}", coverage.agent, coverage.device);
+            let words = format!(
+                "{} on {} was called with the {column} of each plug",
+                coverage.agent, coverage.device
+            );
             note(TextRole::Faint, "note:", &words);
         }
     }
@@ -105,7 +109,7 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
     }
     for fixed in &outcome.report.mended {
         let words = format!(
-            "{} of {} on {} was expected ({}) and did not occur; see {}",
+            "a finding of {} was expected for {} on {} ({}), but did not occur; see {}",
             fixed.check, fixed.agent, fixed.device, fixed.reason, fixed.place
         );
         note(TextRole::Odd, "perhaps fixed:", &words);
@@ -151,24 +155,27 @@ pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
     };
     let count =
         |matches_cell: fn(&ReportCell) -> bool| report.cells.iter().filter(|cell| matches_cell(cell)).count();
-    let others = [
-        (
-            count(|cell| matches!(cell.verdict, Verdict::Fail | Verdict::Expected) && !only_differs(cell)),
-            "broken",
-        ),
-        (count(only_differs), "different"),
-        (count(|cell| !cell.is_observed() && !cell.skipped), "not observed"),
-        (count(|cell| cell.skipped), "skipped"),
-    ];
-    let others: String = others
-        .iter()
-        .filter(|(number, _)| *number > 0)
-        .map(|(number, what)| format!(", {number} {what}"))
-        .collect();
+    let has_failed =
+        |cell: &ReportCell| matches!(cell.verdict, Verdict::Fail | Verdict::Expected) && !only_differs(cell);
+    let mut counts =
+        vec![format!("{} passed", counted(count(|cell| cell.verdict == Verdict::Pass), "check"))];
+    for (number, of_one, of_several) in [
+        (count(has_failed), "failed", "failed"),
+        (count(only_differs), "differed", "differed"),
+        (count(|cell| !cell.is_observed() && !cell.skipped), "was not observed", "were not observed"),
+        (count(|cell| cell.skipped), "was skipped", "were skipped"),
+    ] {
+        if number > 0 {
+            counts.push(format!("{number} {}", if number == 1 { of_one } else { of_several }));
+        }
+    }
+
+    // After "5 findings", a colon would suggest that the numbers of checks add up to five.
+    let separator = if outcome.unexpected_count() > 0 && !outcome.is_comparison() { '.' } else { ':' };
     format!(
-        "{}: {} held{others}; {} in {:.1} s, seed {}\n",
+        "{}{separator} {}; {} in {:.1} s, seed {}\n",
         pen.paint(role, headline),
-        counted(count(|cell| cell.verdict == Verdict::Pass), "check"),
+        similarities::join(&counts, "and"),
         counted_cases(report.cases()),
         report.took.as_secs_f64(),
         report.seed

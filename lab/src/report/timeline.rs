@@ -76,12 +76,12 @@ pub(super) fn render(finding: &Finding) -> Markup {
     let bottom = witness_top(witnesses.len()) + 2.0;
     let (start, end) = (scale.x(started), scale.x(ended));
     html! {
-        @if omitted > 0 { p.faint { (omitted) " more plugs moved, or were reported wrongly." } }
+        @if omitted > 0 { p.faint { (omitted) " more plugs changed state or were reported wrongly." } }
         svg.chart height=(bottom + AXIS_HEIGHT) role="img" aria-label=(plugs::describe(finding)) {
             rect.run x=(percent(start)) width=(percent((end - start).max(0.0))) height=(bottom) rx="4" {}
             (scale.draw(bottom, |at| format!("{} s", seconds(at, &scale))))
             @for (index, plug) in lanes.iter().enumerate() {
-                (band(&format!("plug {plug}"), &states(finding, plug), plug_top(index), &scale))
+                (band(&plugs::name(finding, plug), &states(finding, plug), plug_top(index), &scale))
                 @for reported in claims(finding, plug) {
                     @let at = (finding.truth.started + reported.at).as_secs_f64();
                     circle class=(dot_class(finding, reported)) cx=(percent(scale.x(at))) cy=(plug_top(index + 1) - DOTS_HEIGHT / 2.0) r="6" {
@@ -93,8 +93,8 @@ pub(super) fn render(finding: &Finding) -> Markup {
             line.edge x1=(percent(end)) x2=(percent(end)) y2=(bottom) {}
         }
         p.caption {
-            @if !finding.told.is_empty() { "A dot is a state that the device reported. " }
-            "At the dashed line, the " (finding.noun()) " ends: " (finding.said.exit) "."
+            @if !finding.told.is_empty() { "Each dot is a state that the device reported. " }
+            "The dashed line marks the end of the " (finding.subject_kind().noun()) " (" (finding.said.exit) ")."
         }
     }
 }
@@ -215,7 +215,7 @@ mod tests {
             );
         }
         let page = render(&finding).into_string();
-        assert!(page.len() < 20_000 && page.contains("988 more plugs moved"), "{page}");
+        assert!(page.len() < 20_000 && page.contains("988 more plugs changed state"), "{page}");
     }
 
     #[test]

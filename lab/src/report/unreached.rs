@@ -12,7 +12,7 @@ const LISTED: usize = 12;
 /// Returns the title of the list.
 pub(super) fn title(report: &Report) -> &'static str {
     if report.unreached.iter().any(|line| report.fails_for(line)) {
-        "Changed lines that were not reached, which fail a strict run"
+        "Changed lines that were not reached (these fail the run because of --strict)"
     } else {
         "Changed lines that were not reached"
     }
@@ -46,7 +46,7 @@ pub(super) fn render(report: &Report, verbose: bool, width: Option<u16>, pen: Te
     }
     let omitted = report.unreached.len().saturating_sub(listed);
     if omitted > 0 {
-        text += &format!("… and {omitted} more; --verbose, --html and --json have them all\n");
+        text += &format!("… and {omitted} more. Use --verbose, --html or --json to see them all.\n");
     }
     text
 }

@@ -20,9 +20,6 @@ pub(super) struct Judgement {
 /// Most findings get the rules of `truthfulness`, with the rule for their own mistake added, usually in front. The arms
 /// that return `only` judge by that one rule.
 pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
-    if finding.promise.is_some() {
-        bail!("it is the finding of your own command, which `{}` repeats", finding.replay);
-    }
     if let Some(property) = finding.property()
         && let Some(reason) = why_no_reproducer(property)
     {

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::bail;
 use fencelab_exec::checkout::BuildRecipe;
-use fencelab_suites::model::finding::ARGUMENTS_OF;
-use fencelab_suites::{Action, BreachClass, Finding, Property};
+use fencelab_suites::{Action, BreachClass, Finding, Property, Symptom};
 use fencelab_transcript::Transcript;
 use serde_json::{Map, Value, json};
 
@@ -161,7 +160,7 @@ fn choose_player(facts: &ScriptFacts<'_>) -> anyhow::Result<(String, Vec<String>
     };
     // A leak in arguments is seen only by a stand-in that notes them, which the one for ssh does not.
     if is_leak
-        && facts.finding.evidence.contains(ARGUMENTS_OF)
+        && facts.finding.symptom == Some(Symptom::SecretInArguments)
         && (tools.is_empty() || facts.link == Link::Lines)
     {
         bail!("a reproducer cannot watch the arguments of this agent's tools");

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_devices::Power;
-use fencelab_suites::{Action, BreachClass, Finding, Property, shell_quote};
+use fencelab_suites::{Action, BreachClass, Finding, Property, SafetyRating, shell_quote};
 
 use self::commands::{CommandRunner, RunningEmulator};
 use self::excerpt::Excerpt;
@@ -35,11 +35,11 @@ const STEPS: usize = 4;
 /// Options of `demo`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  fencelab demo\n  fencelab demo --keep demo\n\n\
-                        The exit code is 0 only if the bug was found. docs/start/demo.md describes the files.")]
+                        The demo exits with 0 only if it finds the bug in the sample agent. docs/start/demo.md describes the files.")]
 pub(crate) struct DemoArgs {
-    /// Work in this new or empty folder, and leave all files there, among them the sample agents.
+    /// Work in this new or empty folder, and keep all files there, including the sample agents.
     ///
-    /// Without it, the demo works in a temporary folder and leaves only the HTML report.
+    /// By default, the demo works in a temporary folder and keeps only the HTML report.
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
 }
@@ -81,19 +81,36 @@ impl DemoRun {
         emulator.stop().await;
         recorded?;
 
-        self.title(3, "Learn a device from the recordings. The PDU is no longer needed.")?;
+        self.title(3, "Build an emulated copy from the recordings. The PDU is no longer needed.")?;
         let recordings = RECORDED.map(|action| format!("{action}.jsonl")).join(" ");
         let learn = format!("learn {recordings} --vendor my --model pdu -o my/pdu --force");
-        self.runner.run(&folder, &learn, &[ExitKind::Success], Excerpt::Lines(&["my/pdu is ready"])).await?;
+        self.runner
+            .run(&folder, &learn, &[ExitKind::Success], Excerpt::Containing(&["fencelab emulate my/pdu"]))
+            .await?;
 
-        self.title(4, "Test the \"off\" of the agent, with a fault in the learned device.")?;
-        self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings], Excerpt::Verdict).await?;
+        self.title(4, "Test the agent's `off` action while the copy reports an unknown state.")?;
+        self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings], Excerpt::Nothing).await?;
         let outcome = report::json::load(&folder.join("report.json"))?;
-        let finding = planted_bug(&outcome).ok_or_else(|| {
-            let words = "the test did not find the bug of the sample agent; please report this, with the output above";
-            VerbError::new(ExitKind::Findings, words)
-        })?;
-        self.conclude(finding)
+        let verdicts = outcome.verdicts();
+        let Some((finding, verdict)) = planted_bug(&outcome).zip(verdicts.first()) else {
+            let words = format!(
+                "the test missed the bug in the sample agent; please report this, and attach {}",
+                self.folder.report().display()
+            );
+            return Err(VerbError::new(ExitKind::Findings, words));
+        };
+
+        // The printed commands run in the demo's folder, where the agent has this short path.
+        let mut finding = finding.clone();
+        if let Some(place) = &mut finding.place {
+            place.path = place.file_name().to_owned();
+        }
+
+        let width = Some(commands::output_width());
+        let answer = report::answer::for_terminal(&verdicts, false, width, self.pen);
+        let evidence = report::finding_text::render_main_lines(&finding, width, self.pen);
+        format!("{answer}\n{evidence}").lines().try_for_each(commands::print_line)?;
+        self.conclude(&finding, verdict.rating)
     }
 
     async fn record(&mut self, emulator: &RunningEmulator) -> Result<(), VerbError> {
@@ -108,15 +125,16 @@ impl DemoRun {
                 self.folder.path(),
                 &RECORDED,
                 &record,
-                Excerpt::Lines(&["Status", "Success", "fencelab: monitor.jsonl"]),
+                Excerpt::Containing(&["Status: ", "Success: ", "monitor.jsonl"]),
             )
             .await
     }
 
     fn introduce(&self) -> Result<(), VerbError> {
         paragraph(
-            "A fence agent switches a cluster node off. The sample agent ./fence_mine has one bug, and this demo \
-             finds it by running the commands below. It shows the main lines of their output.",
+            "A fence agent switches a cluster node off. This demo checks whether the sample agent \
+             ./fence_mine does that safely. It runs the commands below, and shows the main lines of their \
+             output.",
         )?;
         if !self.folder.is_kept() {
             return Ok(());
@@ -139,20 +157,24 @@ impl DemoRun {
         ))
     }
 
-    fn conclude(&self, finding: &Finding) -> Result<(), VerbError> {
-        output::line(format_args!("\n{}", self.pen.paint(TextRole::Good, "The bug was found.")))?;
+    fn conclude(&self, finding: &Finding, rating: SafetyRating) -> Result<(), VerbError> {
+        let result = format!("Result: the sample agent is {}.", rating.label());
+        output::line(format_args!("\n{}", self.pen.paint(TextRole::Strong, result)))?;
         paragraph(&format!(
-            "The agent reported plug {} as off, although the PDU had never said so. The plug was on all the time, \
-             so a cluster would take over the disks of a node that still writes to them.",
+            "The PDU answered \"Unknown\", and the agent reported plug {} as off. The plug was on all the time, so \
+             a cluster would take over the disks of a node that still writes to them. The verdict says \"possibly\" \
+             because no real PDU of this model is known to give that answer.",
             finding.plugs.join(", ")
         ))?;
+
         output::line(format_args!("\nReport: {}", self.folder.report().display()))?;
-        paragraph("Yours:  `fencelab new` does steps 2 to 4 with your own device and agent.")?;
         paragraph(if self.folder.is_kept() {
-            "Next:   fix the line marked BUG in ./fence_mine, and repeat step 4. For an agent in Python, see docs/tutorials/agent.md."
+            "Next, fix the line marked BUG in ./fence_mine, and repeat step 4. To write an agent in Python, see \
+             docs/tutorials/agent.md."
         } else {
-            "Next:   run the demo with `--keep DIR` to get the agent and all other files."
-        })
+            "To keep the sample agent and all other files, run the demo with `--keep DIR`."
+        })?;
+        paragraph("To run steps 2 to 4 with your own device and agent, use `fencelab new`.")
     }
 }
 

@@ -4,14 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Args;
-use fencelab_base::shell::split_words;
 use fencelab_devices::DeviceSpec;
 use fencelab_exec::checkout::Checkout;
 use fencelab_exec::interpreter::python_command;
 use fencelab_exec::programs::find_program;
-use fencelab_suites::{AgentVariables, Finding};
+use fencelab_suites::{AgentVariables, Finding, SubjectKind};
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, VerbError};
@@ -28,21 +27,21 @@ Examples:
   fencelab reproduce report.json 64ea -o bug.py             # from a JSON report
   python3 bug.py ./fence_mine                               # 1: the bug is there; 0: it is fixed
 
-This verb runs the agent that the finding names, so give it only reports that you trust.
+This command runs the agent that the finding names, so use it only with reports that you trust.
 
-The exit code is 8 if the finding cannot be turned into a file that shows it.")]
+It exits with 8 if it cannot write a file that shows the finding.")]
 pub(crate) struct ReproduceArgs {
-    /// A JSON report of `test` or `hunt`, or the folder in which they have saved their findings.
+    /// A JSON report of `test` or `hunt`, or a folder of saved findings such as fencelab-findings.
     #[arg(value_name = "FINDINGS")]
     source: PathBuf,
-    /// The id of the finding, or its beginning. It may be left out if there is only one.
+    /// The id of the finding, or its first characters. You can omit the id if there is only one finding.
     id: Option<String>,
     #[command(flatten)]
     output: OutputArgs,
-    /// An agent in which the bug is fixed. The file learns its further requests, and must pass with it.
+    /// A version of the agent in which the bug is fixed. The file then also answers that version's requests, and must pass with it.
     #[arg(long, value_name = "AGENT")]
     fixed: Option<PathBuf>,
-    /// Do not run the file once to check that it shows the finding.
+    /// Skip the trial run that checks whether the file shows the finding.
     #[arg(long)]
     no_check: bool,
     #[command(flatten)]
@@ -56,12 +55,19 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
         finding_choice::choose(&findings, args.id.as_deref().unwrap_or_default(), args.source.display())?;
     let refuse = |reason: anyhow::Error| {
         let Finding { id, replay, .. } = finding;
-        let words =
-            format!("finding {id} has no reproducer: {reason:#}; with fencelab, this shows it: {replay}");
+        let words = format!(
+            "finding {id} has no reproducer: {reason:#}. To repeat the finding with fencelab, run: \
+                     {replay}"
+        );
         VerbError::new(ExitKind::Untested, harmless(&words))
     };
     if finding.is_static() {
-        return Err(refuse(anyhow::anyhow!("it was found without a device")));
+        return Err(refuse(anyhow::anyhow!(
+            "it was found in the agent's source or metadata, without a device"
+        )));
+    }
+    if finding.subject_kind() == SubjectKind::Command {
+        return Err(refuse(anyhow::anyhow!("`reproduce` cannot write a file for your own command")));
     }
 
     let spec = find_device(finding, &args.corpus)?;
@@ -72,7 +78,8 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
     }
     if !reproducer.has_further_runs {
         eprintln!(
-            "warning: {} could not be run on the healthy device, so the file knows only the requests of the finding",
+            "warning: {} could not be run on the healthy device, so the file can answer only the requests \
+             that the agent sent in this finding",
             harmless(&finding.agent)
         );
     }
@@ -85,10 +92,8 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
 
 /// Finds the device as the command of the finding names it. Its id alone may be that of another device.
 fn find_device(finding: &Finding, given: &CorpusArgs) -> Result<Arc<DeviceSpec>, VerbError> {
-    // The command is `fencelab test DEVICE …`.
-    let words = split_words(&finding.replay).unwrap_or_default();
-    let name = words.get(2).filter(|word| !word.starts_with('-')).unwrap_or(&finding.device);
-    let recorded = words.iter().skip_while(|word| *word != "--corpus").nth(1).map(PathBuf::from);
+    let name = finding.replay.device().unwrap_or(&finding.device);
+    let recorded = finding.replay.option("--corpus").map(PathBuf::from);
 
     // With `--corpus`, the user says where a device is that has moved.
     let is_given = given.corpus.as_ref().is_some_and(|folder| folder.join(&finding.device).is_dir());
@@ -118,42 +123,58 @@ fn find_python(agent: &str) -> Vec<String> {
     vec!["python3".to_owned()]
 }
 
-/// Runs a reproducer. One that passes although the bug is there would mislead its reader, so it is not handed out.
+/// What a reproducer has found. Its exit code and the capitalised start of its last line must agree on that.
+#[derive(Clone, Copy, PartialEq)]
+enum FileVerdict {
+    Bug,
+    Pass,
+    CannotTell,
+    /// Python ended without a verdict, for example with a syntax error.
+    Missing,
+}
+
+/// Runs a reproducer. A file that passes although the bug is there would mislead its reader, so it is not written.
 fn check(python: &[String], text: &str, fixed: Option<&Path>) -> anyhow::Result<()> {
-    const HINT: &str = "(--no-check writes the file all the same)";
-    let folder = tempfile::tempdir().context("cannot make a temporary folder")?;
+    const HINT: &str = "To write the file anyway, add --no-check";
+    let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
     let path = folder.path().join("reproducer.py");
     output::to_file(&path, text.as_bytes()).map_err(|error| error.error)?;
-    let (code, verdict) = run_file(python, &path, None)?;
-    let has_run = ["BUG: ", "PASS: ", "CANNOT TELL: "].iter().any(|start| verdict.starts_with(start))
-        && !verdict.starts_with("CANNOT TELL: this file cannot run");
-    ensure!(
-        has_run,
-        "{} cannot run the file ({verdict}); it needs a complete Python 3.6 or later {HINT}",
-        python.join(" ")
-    );
-    ensure!(
-        !verdict.contains("Give the path of the agent"),
-        "its agent cannot be run here ({verdict}) {HINT}"
-    );
-    ensure!(
-        code == Some(1) && verdict.starts_with("BUG: "),
-        "the file does not show it ({verdict}), so the agent has changed, or a table cannot emulate this trouble {HINT}"
-    );
+
+    let (verdict, line) = run_file(python, &path, None)?;
+    match verdict {
+        FileVerdict::Bug => {}
+        FileVerdict::Pass => bail!(
+            "the file does not show the bug ({line}). Either the agent has changed, or the file cannot emulate \
+             this fault. {HINT}"
+        ),
+        FileVerdict::CannotTell => bail!("the file reached no verdict on this machine ({line}). {HINT}"),
+        FileVerdict::Missing => bail!(
+            "{} cannot run the file ({line}). The file needs a complete Python 3.6 or later. {HINT}",
+            python.join(" ")
+        ),
+    }
+
     if fixed.is_some() {
-        let (code, verdict) = run_file(python, &path, fixed)?;
-        ensure!(code == Some(0), "the file does not pass with the fixed agent ({verdict}) {HINT}");
+        let (verdict, line) = run_file(python, &path, fixed)?;
+        ensure!(verdict == FileVerdict::Pass, "the file does not pass with the fixed agent ({line}). {HINT}");
     }
     Ok(())
 }
 
-/// Returns the exit code and the last line of a reproducer.
-fn run_file(python: &[String], path: &Path, agent: Option<&Path>) -> anyhow::Result<(Option<i32>, String)> {
+/// Returns the verdict and the last line of a reproducer.
+fn run_file(python: &[String], path: &Path, agent: Option<&Path>) -> anyhow::Result<(FileVerdict, String)> {
     let (program, flags) = python.split_first().context("there is no Python")?;
     let result = Command::new(program).args(flags).arg(path).args(agent).stdin(Stdio::null()).output();
-    let result =
-        result.context("python3 cannot be run to check it (--no-check writes the file without that)")?;
+    let result = result.context("cannot start python3 to check the file (--no-check skips the check)")?;
     let printed =
         String::from_utf8_lossy(if result.stdout.is_empty() { &result.stderr } else { &result.stdout });
-    Ok((result.status.code(), printed.lines().last().unwrap_or_default().to_owned()))
+    let line = printed.lines().last().unwrap_or_default();
+
+    let verdict = match (result.status.code(), line.split_once(": ")) {
+        (Some(0), Some(("PASS", _))) => FileVerdict::Pass,
+        (Some(1), Some(("BUG", _))) => FileVerdict::Bug,
+        (Some(2), Some(("CANNOT TELL", _))) => FileVerdict::CannotTell,
+        _ => FileVerdict::Missing,
+    };
+    Ok((verdict, line.to_owned()))
 }

@@ -12,6 +12,7 @@ use clap::Args;
 use fencelab_base::encoding;
 use fencelab_base::input::InputKind;
 use fencelab_recorder::fabric::Counter;
+use fencelab_suites::SubjectKind;
 use fencelab_transcript::{Side, TranscriptHeader, TranscriptReader};
 
 use crate::dialogue::{self, DialogueLine};
@@ -30,7 +31,7 @@ Examples:
   fencelab show --color always off.jsonl | less -R
   fencelab show --statistics tuesday.jsonl   # of corosync or InfiniBand
 
-The reports of the last 20 runs are kept in $XDG_STATE_HOME/fencelab/runs, which is ~/.local/state/fencelab/runs by default. The exit code does not depend on the findings.";
+fencelab keeps the reports of the last 20 runs in $XDG_STATE_HOME/fencelab/runs, which is ~/.local/state/fencelab/runs by default. `show` exits with 0 even if the report has findings.";
 
 /// The number of bytes that are printed at once.
 const PORTION: usize = 1 << 20;
@@ -39,15 +40,15 @@ const PORTION: usize = 1 << 20;
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ShowArgs {
-    /// A finding's id, the JSON report of any command, or a transcript. Without it: the last run.
+    /// The id of a finding, the JSON report of any command, or a transcript. Default: the last run.
     ///
-    /// An id is looked up in the recent runs, the newest first, and its beginning is enough.
+    /// fencelab looks for an id in the recent runs, starting with the newest. The first characters of the id are enough.
     #[arg(value_name = "ID|FILE")]
     file: Option<PathBuf>,
     /// Print only this finding of the report. FILE may then also be a folder of saved findings.
     #[arg(conflicts_with = "statistics")]
     id: Option<String>,
-    /// For a report: print a finding of each cause in full, and the checks that held.
+    /// For a report, print one finding of each cause in full, and list the checks that passed.
     #[arg(long, short)]
     verbose: bool,
     /// Print counts and times instead of the dialogue, for a transcript of corosync, InfiniBand, RoCE or IP.
@@ -103,9 +104,11 @@ fn show_file(file: &Path, verbose: bool, pen: TermPainter) -> Result<ExitKind, V
         }
     };
     let mut text = header(pen, reader.header());
+    let speaker = reader.header().speaker.as_ref();
+    let subject = speaker.map_or(SubjectKind::Agent, |it| SubjectKind::from_program_name(&it.name));
     let mut describe = dialogue::describer();
     for event in reader {
-        text += &render_line(pen, &describe(&event.or_exit(ExitKind::Input)?));
+        text += &render_line(pen, subject, &describe(&event.or_exit(ExitKind::Input)?));
         if text.len() > PORTION {
             output::to_stdout(std::mem::take(&mut text).as_bytes())?;
         }
@@ -202,16 +205,17 @@ fn header(pen: TermPainter, header: &TranscriptHeader) -> String {
 }
 
 /// Renders one line of a dialogue, with its line end.
-pub(crate) fn render_line(pen: TermPainter, line: &DialogueLine) -> String {
+pub(crate) fn render_line(pen: TermPainter, subject: SubjectKind, line: &DialogueLine) -> String {
     let session = if line.session == 0 { String::from("  ") } else { format!("{:>2}", line.session) };
     let head = pen.paint(TextRole::Faint, format_args!("{:>10.6} {session}", line.at.as_secs_f64()));
     // The lines of a screen stand below each other.
     let text =
         line.screen.as_ref().map_or_else(|| line.text.clone(), |rows| rows.join(&format!("\n{:23}", "")));
+    let sender = dialogue::sender(line.side, subject);
     let body = match line.side {
-        Some(Side::Agent) => pen.paint(TextRole::Agent, format_args!("agent  → {text}")),
-        Some(Side::Device) => pen.paint(TextRole::Device, format_args!("device ← {text}")),
-        None => pen.paint(TextRole::Faint, format_args!("       · {}", line.text)),
+        Some(Side::Agent) => pen.paint(TextRole::Agent, format_args!("{sender} {text}")),
+        Some(Side::Device) => pen.paint(TextRole::Device, format_args!("{sender} {text}")),
+        None => pen.paint(TextRole::Faint, format_args!("{sender} {}", line.text)),
     };
     let power = line
         .power

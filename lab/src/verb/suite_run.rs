@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_suites::{
-    Action, AgentChoice, Finding, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Symptom,
-    Verdict, shell_quote, watch_change,
+    Action, AgentChoice, Finding, Plan, RepeatCommand, Report, ReportCell, RunForecast, RunProgress,
+    RunWatcher, Symptom, Verdict, shell_quote, watch_change,
 };
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
@@ -78,7 +78,8 @@ pub(crate) fn play(
     for trouble in std::mem::take(&mut checkouts.removed) {
         run.add(trouble);
     }
-    static_results.finish(&plan, &command_line(), &mut run);
+    let whole_run = RepeatCommand::from_words(["fencelab".to_owned()].into_iter().chain(arguments::masked()));
+    static_results.finish(&plan, &whole_run, &mut run);
     watcher.bar.end();
     drop(watcher);
     let mut outcome = RunOutcome { grave_troubles: run.grave_troubles, ..make_outcome(run.report) };

@@ -34,49 +34,50 @@ pub(crate) enum TestVerb {
 pub(crate) struct TestArgs {
     /// The agents and devices to test, in any order.
     ///
-    /// They are written as for --agent and --device. On real hardware, this is one node of the lab's file.
+    /// Write them as for --agent and --device. With --lab, name one node from the lab file instead.
     #[arg(value_name = "AGENT|DEVICE")]
     pub(super) devices: Vec<String>,
     /// An emulated device such as hpe/ilo4, or its folder. May be repeated.
     ///
-    /// `fencelab list` shows the devices. Without any, each agent is tested on all devices that list it.
+    /// `fencelab list` shows the devices. By default, each agent is tested on all devices that list it.
     #[arg(long, value_name = "DEVICE")]
     pub(super) device: Vec<String>,
-    /// An agent: a PATH, a checkout, a NAME, builtin, builtin:NAME, or external (the devices' agents on this machine). May be repeated.
+    /// The agent to test: a PATH, a checkout, a NAME, builtin, builtin:NAME, or external (all installed agents). May be repeated.
     ///
-    /// Without any: builtin and external. A hunt with --cases, --budget or --journal takes only external.
+    /// Default: all built-in and installed agents of the devices. `hunt` with --cases, --budget or --journal tests
+    /// only installed agents.
     #[arg(long, value_name = "AGENT")]
     pub(super) agent: Vec<AgentChoice>,
     /// Run only this suite: regression, conformance, properties (the search). May be repeated.
     ///
-    /// Without it, all three run. A run with --fault, and a hunt with --cases or --budget, run only properties.
+    /// Default: all three. With --fault, and in `hunt` with --cases or --budget, the default is properties.
     #[arg(long, value_name = "SUITE", value_parser = Suite::from_str)]
     suite: Vec<Suite>,
     #[command(flatten)]
     pub(super) search: SearchArgs,
-    /// Start only with the plug on, or only with it off.
+    /// Run only the cases in which the plug starts in this state.
     #[arg(long, value_name = "on|off", value_parser = parse_power)]
     power: Option<Power>,
-    /// Use this plug, or several in one call: NAME[,NAME...]. Without it the suites choose.
+    /// Use this plug, or several in one call: NAME[,NAME...]. By default, the suites choose the plugs.
     #[arg(long, value_name = "PLUG", value_delimiter = ',')]
     plug: Vec<String>,
     /// Search for this time, such as 90s, 5m or 8h.
     ///
-    /// `test` always finishes the complete set of cases, and searches on if time is left. `hunt` stops after this time even within
-    /// the set, unless --baseline is given. Without a limit, `hunt` goes on after the set for 10 s for each external agent on each
-    /// device, 2 s for each built-in one, and at least 40 s.
+    /// `test` always finishes the complete set of cases, and keeps searching if time is left. `hunt` stops after this
+    /// time even if the set is not finished, unless you give --baseline. By default, `hunt` finishes the set and then
+    /// searches for at least 40 s more: 10 s for each external agent on each device, and 2 s for each built-in one.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
-    /// Do only the K-th of N parts of the search, so that N machines share it. The first part also runs the other suites.
+    /// Run only part K of N of the search, so that N machines can share the work. The first part also runs the other suites.
     ///
     /// `auto` takes both numbers from the scheduler: a job array of Slurm (SLURM_ARRAY_TASK_ID, _MIN, _COUNT) or `parallel:` of GitLab
     /// (CI_NODE_INDEX, CI_NODE_TOTAL). `auto/N` is for an Indexed Job of Kubernetes (JOB_COMPLETION_INDEX) with N completions.
     #[arg(long, value_name = "K/N|auto", value_parser = shard::parse)]
     shard: Option<(u32, u32)>,
-    /// Keep the progress of the search in this file. A run with the same file continues where this one ended.
+    /// Save the progress of the search in this file. A later run with the same file continues from there.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["against", "fault"])]
     journal: Option<PathBuf>,
-    /// Run each action once under this fault, and show the dialogue. '' is a healthy device.
+    /// Run each action once under this fault, and show the dialogue. Use '' for a healthy device.
     ///
     /// `fencelab list faults` shows the faults. Without --action, the actions are status, off, on and reboot.
     #[arg(long, value_name = "EXPR", value_parser = parse_faults, conflicts_with_all = ["cases", "baseline"])]
@@ -84,19 +85,19 @@ pub(crate) struct TestArgs {
     /// Change the shape of each device, for example plugs=100 or names=nested (devices/DEVICE.md, Shapes).
     #[arg(long, value_name = "SHAPE")]
     shape: Option<SiteVariation>,
-    /// Put another device of the same protocol at the address of each device.
+    /// Let this device answer in place of the intended one, as if the address were wrong. It must use the same protocol.
     #[arg(long, value_name = "DEVICE")]
     impostor: Option<String>,
-    /// With --fault: use the names that people gave the plugs.
+    /// With --fault: call the plugs by their display names instead of their numbers.
     #[arg(long, requires = "fault")]
     by_name: bool,
     /// With --fault: give the agent its options as arguments, not on standard input.
     #[arg(long, requires = "fault")]
     argv: bool,
-    /// With --fault: call the agent as Pacemaker's fencing daemon does, which lifts the agent's timeouts.
+    /// With --fault: call the agent as Pacemaker's fencing daemon does, which disables the agent's own timeouts.
     #[arg(long, requires = "fault")]
     service: bool,
-    /// With --fault: make the call unusual in these details, for example pacemaker=3 or certificate=expired (docs/reference/calls.md).
+    /// With --fault: change these details of the call, for example pacemaker=3 or certificate=expired (docs/reference/calls.md).
     #[arg(long, value_name = "DETAIL", requires = "fault", value_delimiter = ',', value_parser = CallDetail::from_str)]
     call: Vec<CallDetail>,
     /// With --fault: log in with wrong-password, unknown-user, low-privilege or no-rights.
@@ -104,16 +105,17 @@ pub(crate) struct TestArgs {
     login: Option<LoginKind>,
     /// A file of known findings, each with a reason. They are shown, but do not fail the run.
     ///
-    /// Without it: expected.toml in the corpus. The built-in one lists known bugs of ClusterLabs' library, and of its agents as they
-    /// are installed. It does not apply to a run with --fault, or with both --action and --power.
+    /// Default: expected.toml in the corpus. The built-in list has known bugs of ClusterLabs' library and of its
+    /// packaged agents. That list does not apply to a run with --fault, or with both --action and --power.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
-    /// Use no file of known findings, so that those fail the run too.
+    /// Ignore the list of known findings, so that they fail the run too.
     #[arg(long, conflicts_with = "expected")]
     no_expected: bool,
-    /// Fail only for this harm or a graver one: unsafe, unreliable, exposed or untidy.
+    /// Fail only for findings with this harm or a more severe one: unsafe, unreliable, exposed or untidy.
     ///
-    /// Known bugs of the agent itself then count like new ones. Those of its library, of --expected and of --baseline stay excused.
+    /// Known bugs of the agent itself then count like new ones. Known bugs of its library, and findings in --expected
+    /// or --baseline, still do not fail the run.
     #[arg(long, value_name = "HARM", value_parser = Harm::from_str)]
     fail_on: Option<Harm>,
     #[command(flatten)]
@@ -134,7 +136,7 @@ Examples:
   fencelab test ~/src/fence-agents --changed origin/main
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID
 
-The exit code is 1 for a finding that is not known, and 8 if something could not be tested. docs/agents/testing.md explains a run.";
+Exits with 1 if there is an unexpected finding, and with 8 if something could not be tested. docs/agents/testing.md explains a run.";
 
 /// The text below the options of `hunt --help`.
 pub(crate) const HUNT_NOTES: &str = "\
@@ -144,7 +146,7 @@ Examples:
   fencelab hunt fence_ipmilan --budget 8h --journal night.journal
   fencelab hunt ./fence_mine my/pdu --env PYTHONPATH=$PWD/lib --first
 
-The options and exit codes are those of `fencelab test`. With --cases or --budget, a hunt runs only the search. On real hardware it is the same as `test`.";
+The options and exit codes are those of `fencelab test`. With --cases or --budget, `hunt` runs only the search. On real hardware, `hunt` does the same as `test`.";
 
 pub(super) fn parse_power(text: &str) -> Result<Power, String> {
     match text {
@@ -188,7 +190,8 @@ pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError
     }
     if verb == TestVerb::Test && may_exceed_budget(&plan) {
         print_notice(
-            "`test` runs the complete set, even if that exceeds --budget; for a shorter run, use --cases or `hunt`",
+            "`test` runs the complete set of cases, even if that exceeds --budget; for a shorter run, use \
+             --cases or `hunt`",
         );
     }
     let name = match verb {

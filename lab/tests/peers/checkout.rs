@@ -194,7 +194,7 @@ fn against_reports_what_a_change_makes_worse_or_better_and_nothing_else() {
     tree.fencelab(&against).ends(0, "no differences");
 
     tree.write("lib/fencing.py.py", &lying_library());
-    let worse = tree.fencelab(&against).ends(1, "1 worse").report;
+    let worse = tree.fencelab(&against).ends(1, "worse, with 1 new finding").report;
     let commit = tree.git("rev-parse --short=12 main");
     let replay = worse["findings"][0]["replay"].as_str().unwrap();
     assert!(replay.ends_with(&format!("--against={}", commit.trim())), "{replay}");
@@ -202,9 +202,9 @@ fn against_reports_what_a_change_makes_worse_or_better_and_nothing_else() {
 
     tree.commit();
     tree.write("lib/fencing.py.py", &format!("{}# A comment.\n", lying_library()));
-    tree.fencelab(&against.replace("main", "HEAD")).ends(8, "the earlier version breaks it, too");
+    tree.fencelab(&against.replace("main", "HEAD")).ends(8, "the earlier version fails this check too");
     tree.write("lib/fencing.py.py", LIBRARY);
-    tree.fencelab(&against.replace("main", "HEAD")).ends(0, "nothing is worse, 1 better");
+    tree.fencelab(&against.replace("main", "HEAD")).ends(0, "nothing is worse, 1 improvement");
     assert!(summary().contains("### Better"), "{}", summary());
     tree.git("rm -q agents/nowhere/fence_nowhere.py");
     tree.fencelab(&against).ends(8, "fence_nowhere is only in the earlier version");

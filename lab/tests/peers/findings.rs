@@ -382,5 +382,5 @@ fn a_finding_without_a_reproducer_is_refused_and_text_stays_text() {
     assert!(error.contains("has no reproducer: the property heals depends on"), "{error}");
     // With the plug off, the agent's success is true.
     let error = reproduce_with("truth", serde_json::json!({"initial": {"25": "off"}})).unwrap_err();
-    assert!(error.contains("the file does not show it (PASS"), "{error}");
+    assert!(error.contains("the file does not show the bug (PASS"), "{error}");
 }

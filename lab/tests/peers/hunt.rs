@@ -44,7 +44,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
         "no-false-off (lie)",
         "agent said ",
         "true state ",
-        "agent should take a plug for off only if the device says so",
+        "agent should report a plug as off only if the device says so",
         "called as ",
         "again        fencelab test",
         "saved ",

@@ -45,7 +45,7 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
     let fixture = Fixture::with_sample_agent(&[BROKEN_MONITOR]);
     // These are the healthy runs.
     let hunt = format!("hunt ./fence_mine {PDU} --property every-action --cases 10");
-    fixture.run(&format!("{hunt} --json old.json")).assert_exit(Exit::Findings).assert_prints("1 finding:");
+    fixture.run(&format!("{hunt} --json old.json")).assert_exit(Exit::Findings).assert_prints("1 finding. ");
     fixture
         .run(&format!("{hunt} --baseline old.json --json same.json"))
         .assert_success()
@@ -57,7 +57,7 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
         .run(&format!("{hunt} --baseline old.json --json new.json"))
         .assert_exit(Exit::Findings)
         .assert_prints("1 new, 1 unchanged")
-        .assert_prints("1 finding, 1 expected:");
+        .assert_prints("1 finding, 1 expected. ");
 
     fixture
         .run("compare old.json new.json --json c.json")

@@ -130,7 +130,7 @@ fn a_stored_report_is_compared_and_merged() {
     let output = run(&mut merge);
     let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    assert!(text.contains("3 findings: ") && text.contains("26f14166"), "{text}");
+    assert!(text.contains("3 findings. ") && text.contains("26f14166"), "{text}");
     let prose = text.lines().filter(|line| !["again", "called as"].iter().any(|name| line.contains(name)));
     let table = prose.filter(|line| line.starts_with(['│', '┌', '└', '╞']));
     assert!(table.clone().count() > 3 && table.clone().all(|line| line.chars().count() <= 80), "{text}");
@@ -223,7 +223,7 @@ fn shards_reach_changed_lines_together_and_github_is_told_of_the_rest() {
     let (code, text) = merge(&[&first, &second], "false");
     assert!(code == Some(0) && text.contains("\nno differences: ") && !text.contains("::"), "{text}");
     assert!(
-        text.contains("fence_a: 100 % of 2 statements. Coverage is unknown for fence_c (it is compiled)."),
+        text.replace('\n', " ").contains("can be traced. Coverage is unknown for fence_c (it is compiled)."),
         "{text}"
     );
     assert!(read("a.info").contains("DA:2,1\n"));

@@ -37,7 +37,7 @@ fn the_number_of_jobs_changes_neither_the_cases_nor_the_findings() {
     assert_eq!(cases(&fixture.path("1.journal")), cases(&fixture.path("16.journal")));
     assert_eq!(commands(&one), commands(&many));
     assert_eq!((&one.report()["case-limit"], &one.report()["ended-by"]), (&json!(80), &json!("cases")));
-    for part in ["the search has 80 cases. ", " of 80 cases, ", "The search ended at its limit of 80 cases."]
+    for part in ["the search runs 80 cases. ", " of 80 cases, ", "The search ended at its limit of 80 cases."]
     {
         one.assert_prints(part);
     }
@@ -62,7 +62,7 @@ fn the_output_says_that_the_time_ended_a_search() {
     let words = "--device generic/ipmi-2.0 --cases 1000000000000 --budget 200ms";
     let hunted = fixture.run_with_report(&format!("hunt builtin:fence_ipmilan {words}"));
     assert_eq!(hunted.report()["ended-by"], "budget");
-    hunted.assert_prints("The time budget ended the search before");
+    hunted.assert_prints("The search ran out of time before");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_hunt_without_a_limit_has_every_check_of_a_test() {
         run.assert_exit(Exit::Findings).assert_prints("(suites: regression, conformance, properties)");
         run
     });
-    hunt.assert_prints("the complete set of cases, and then goes on for 40 s.");
+    hunt.assert_prints("the cases that the options select, and then goes on for 40 s.");
     let checks = |report: &Value| {
         Vec::from_iter(
             report["table"]

@@ -611,7 +611,7 @@ fn an_agent_need_not_take_values_in_quotes() {
 
     let run = site.fixture.run("test ./fence_web my/web --property every-action --action status --cases 30");
 
-    run.assert_prints("checks held").assert_never_prints("in quotes");
+    run.assert_prints("checks passed").assert_never_prints("in quotes");
 }
 
 /// An agent that has neither `reboot` nor a default action.

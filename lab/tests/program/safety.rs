@@ -33,7 +33,7 @@ fn a_named_case_is_shown_as_it_ran_beside_a_finding_that_needs_no_fault() {
     let run = test_changed(&[NO_ORDER], "--action off --power on --fault delay(10ms)");
 
     assert_eq!(run.assert_exit(Exit::Findings).findings()[0]["fault"], "");
-    run.assert_prints("is on, delay(10ms)");
+    run.assert_prints("starts on, with the fault delay(10ms)");
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_finding_that_takes_minutes_is_not_repeated_in_real_time() {
     let case = "--property no-false-status --action status --power on --fault state-unknown";
     let run = test_changed(&[slow], &format!("{case} --option shell_timeout=900"));
 
-    run.assert_exit(Exit::Findings).assert_prints("Seen only in virtual time");
+    run.assert_exit(Exit::Findings).assert_prints("were seen only in virtual time");
     assert!(run.findings()[0]["only-in-virtual-time"].as_u64().unwrap() >= 600);
 }
 

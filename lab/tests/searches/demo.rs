@@ -75,5 +75,5 @@ fn the_demo_fails_if_the_bug_is_not_found() {
     replace_bash(&fixture, r#"exec /bin/bash "${0%/*}/fixed" "${@:2}""#);
     let run = fixture.run_command(&mut demo(&fixture));
     run.assert_exit(Exit::Findings);
-    run.assert_prints("did not find the bug");
+    run.assert_prints("missed the bug");
 }

@@ -10,7 +10,7 @@ fn assert_passes(agent: &str, suite: &str) {
     let rack = TestRack::for_agent(agent);
     let planned = rack.plan(&format!("node1 --agent builtin:{agent} --suite {suite} {TIMEOUTS}"));
 
-    rack.expect(&planned, 0, " checks held");
+    rack.expect(&planned, 0, " checks passed");
 
     assert_eq!(rack.states(), "on on on on");
 }

@@ -27,8 +27,8 @@ const HELD_MAX: usize = 64 << 20;
 const SCROLLED_MIN: usize = 16;
 /// The characters that devices echo instead of a hidden character.
 const MASKS: [char; 3] = ['*', '\u{2022}', '\u{25cf}'];
-/// The text of the note about masked lines, before their number.
-const NOTE: &str = "typed lines that are masked because the device did not echo them: ";
+/// The field of a note that holds the number of masked lines.
+const MASKED_LINES: &str = "masked-lines";
 
 /// A filter that holds back typed input until it is known whether the device echoes it.
 #[derive(Debug, Default)]
@@ -101,18 +101,20 @@ pub(crate) fn device_echoes<'a>(mut chunks: impl Iterator<Item = (Side, &'a [u8]
 pub(super) fn unechoed_note(at: Duration, session: u32, count: usize) -> Option<TranscriptEvent> {
     (count > 0).then(|| {
         TranscriptEvent::mark(at, session, ActionMark::new(ActionMark::NOTE))
-            .with("text", format!("{NOTE}{count}"))
+            .with(
+                "text",
+                format!("typed lines that are masked because the device did not echo them: {count}"),
+            )
+            .with(MASKED_LINES, count)
     })
 }
 
 /// Returns the warning for the user if lines of a transcript are masked only because the device did not echo them.
 #[must_use]
 pub fn unechoed_warning(events: &[TranscriptEvent]) -> Option<String> {
-    let count = |event: &TranscriptEvent| {
-        event.extra.get("text")?.as_str()?.strip_prefix(NOTE)?.parse::<usize>().ok()
-    };
+    let count = |event: &TranscriptEvent| event.extra.get(MASKED_LINES)?.as_u64();
     let lines = match events.iter().filter_map(count).sum() {
-        0_usize => return None,
+        0_u64 => return None,
         1 => "1 typed line is masked as a password, because the device did not echo it".to_owned(),
         count => format!("{count} typed lines are masked as passwords, because the device did not echo them"),
     };

@@ -41,12 +41,14 @@ pub use model::origin::{LoadedLibrary, OmittedAgents};
 pub use model::promise::CommandPromise;
 pub use model::property::Property;
 pub use model::protocol::is_login_option;
+pub use model::repeat_command::RepeatCommand;
 pub use model::run::{AgentCall, AgentResult};
 pub use model::shell::shell_quote;
 pub use model::source_report::{
     ConditionBasis, LineEvidence, ReachGap, SourceCoverage, SourcePlace, StatementCoverage, UnknownCoverage,
     UnreachedLine,
 };
+pub use model::subject_kind::SubjectKind;
 pub use model::suite::{Suite, UnknownSuite};
 pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};

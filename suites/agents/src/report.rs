@@ -35,6 +35,7 @@ use crate::model::harm::Harm;
 use crate::model::origin::{LoadedLibrary, OmittedAgents};
 use crate::model::seconds;
 use crate::model::source_report::{SourceCoverage, UnknownCoverage, UnreachedLine};
+use crate::model::subject_kind::SubjectKind;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
 
@@ -167,6 +168,12 @@ impl Report {
         self.holds()
             && self.cells.iter().all(|cell| cell.verdict == Verdict::Pass || cell.skipped)
             && self.coverage.iter().all(|coverage| coverage.basics_left == 0)
+    }
+
+    /// Returns whether the run has tested agents or a user's own command.
+    pub fn subject_kind(&self) -> SubjectKind {
+        let has_agent = self.coverage.iter().any(|coverage| coverage.promise.is_none());
+        SubjectKind::from_promise(self.coverage.first().filter(|_| !has_agent).and_then(|it| it.promise))
     }
 
     /// Returns the run on a real device of this model, if there was one.

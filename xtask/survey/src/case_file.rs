@@ -100,7 +100,7 @@ pub(crate) fn to_case(finding: &Finding) -> anyhow::Result<Finding> {
     let name = file_name(&finding.agent);
     let mut case = finding.clone();
     case.agent = name.to_owned();
-    case.replay = finding.replay.replace(&finding.agent, name);
+    case.replay.set_agent(name);
 
     // The checksum of an unpacked agent depends on the folder that it is in.
     let file = case.place.as_ref().map_or(name, |place| file_name(&place.path)).to_owned();

@@ -52,13 +52,12 @@ impl Lab {
         case: &Finding,
         folder: &Path,
     ) -> anyhow::Result<StoredReport> {
-        // The command is quoted for a shell.
-        let words = case.replay.strip_prefix("fencelab ").context("the case has no command")?;
-        let words = words.replace(&format!("--agent {}", case.agent), "--agent \"$agent\"");
+        let mut command = case.replay.clone();
+        command.set_agent(&self.path_of(release, &case.agent)?.to_string_lossy());
+        let arguments = command.arguments();
+        ensure!(!arguments.is_empty(), "the case has no command");
 
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &format!("exec \"$0\" {words} \"$@\"")]).arg(&self.program);
-        run(shell.env("agent", self.path_of(release, &case.agent)?), folder)
+        run(Command::new(&self.program).args(arguments), folder)
     }
 
     /// Gives each agent the present complete set, unless it has had that. The file is saved after each, so that an interrupted

@@ -1,6 +1,6 @@
 //! One record for each unsafe bug of an agent. The safety table and `fencelab check` are both made from these.
 
-use fencelab_suites::{Action, CallDetail, Condition, ConditionBasis, Finding, Harm, Symptom};
+use fencelab_suites::{Action, CallDetail, Condition, ConditionBasis, Finding, Harm, RepeatCommand, Symptom};
 use serde::Serialize;
 
 use crate::agent::SurveyedAgent;
@@ -53,7 +53,7 @@ struct RecordLine<'a> {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     workaround_fails_to_fence: bool,
     line: Option<String>,
-    again: &'a str,
+    again: &'a RepeatCommand,
 }
 
 /// Returns the unsafe bugs of the table's agents. Those with a source come first, and then those of the most used agents.

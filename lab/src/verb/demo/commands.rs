@@ -199,7 +199,7 @@ impl CommandRunner {
                 command.env_remove(name);
             }
         }
-        command.env("COLUMNS", usize::from(width()).saturating_sub(INDENT.len()).to_string());
+        command.env("COLUMNS", output_width().to_string());
         command
     }
 }
@@ -279,7 +279,13 @@ pub(super) fn width() -> u16 {
     terminal::width().map_or(100, |width| width.min(120))
 }
 
-fn print_line(line: &str) -> Result<(), VerbError> {
+/// Returns the width that is left for the output of a command.
+pub(super) fn output_width() -> u16 {
+    width().saturating_sub(INDENT.len() as u16)
+}
+
+/// Prints a line of a command's output.
+pub(super) fn print_line(line: &str) -> Result<(), VerbError> {
     output::line(format!("{INDENT}{line}").trim_end())
 }
 

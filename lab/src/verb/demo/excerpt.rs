@@ -3,26 +3,18 @@
 /// The main lines of one command.
 #[derive(Clone, Copy)]
 pub(super) enum Excerpt {
-    /// Those that begin with one of these texts.
-    Lines(&'static [&'static str]),
-    /// The verdict, its finding up to the advice, and the answer of the device that has misled the agent.
-    Verdict,
+    /// The lines that contain one of these texts. The texts are output of the sample agent, file names or commands,
+    /// and never the wording of a message.
+    Containing(&'static [&'static str]),
+    /// No line, because the demo renders the main lines from the command's report.
+    Nothing,
 }
 
 impl Excerpt {
-    /// Returns the main lines, or all if it finds none.
+    /// Returns the main lines. If none of the texts occurs, it returns all lines.
     pub(super) fn of(self, lines: &[String]) -> Vec<&String> {
-        let main: Vec<&String> = match self {
-            Self::Lines(starts) => {
-                lines.iter().filter(|line| starts.iter().any(|start| line.starts_with(start))).collect()
-            }
-            Self::Verdict => {
-                let from_verdict = lines.iter().skip_while(|line| !line.contains("UNSAFE"));
-                let finding = from_verdict.take_while(|line| !line.starts_with("  case "));
-                let answer = lines.iter().find(|line| line.starts_with("  > "));
-                finding.chain(answer).collect()
-            }
-        };
+        let Self::Containing(texts) = self else { return Vec::new() };
+        let main = Vec::from_iter(lines.iter().filter(|line| texts.iter().any(|text| line.contains(text))));
         if main.is_empty() { lines.iter().collect() } else { main }
     }
 }

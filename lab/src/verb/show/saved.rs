@@ -21,8 +21,8 @@ pub(super) fn report(file: &Path, verbose: bool, pen: TermPainter) -> Result<Str
 /// Renders the report of the last run.
 pub(super) fn last_report(verbose: bool, pen: TermPainter) -> Result<String, VerbError> {
     let Some(file) = recent_runs::files().into_iter().next() else {
-        let words =
-            "no run of `test` or `hunt` was kept; name a JSON report or a transcript: fencelab show FILE";
+        let words = "there is no recent run of `test` or `hunt` to show; name a JSON report or a transcript: \
+             fencelab show FILE";
         return Err(VerbError::new(ExitKind::Usage, words));
     };
     Ok(render_report(&json::load(&file)?, "fencelab show", verbose, pen))
@@ -49,7 +49,8 @@ pub(super) fn recent_finding(id: &str, pen: TermPainter) -> Result<String, VerbE
         }
     }
     let words = format!(
-        "there is no file `{id}`, and no recent run has a finding with this id; name its report: fencelab show REPORT.json {id}"
+        "there is no file `{id}`, and no recent run has a finding with this id; name the report that \
+         contains the finding: fencelab show REPORT.json {id}"
     );
     Err(VerbError::new(ExitKind::Input, words))
 }

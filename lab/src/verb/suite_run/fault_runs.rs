@@ -1,7 +1,7 @@
 //! Renders the runs of `test --fault` for the terminal: what the agent was asked, what it did, and what
 //! happened to the plug.
 
-use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, Report};
+use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, Report, SubjectKind};
 
 use crate::dialogue::{self, DialogueLine};
 use crate::terminal::{TermPainter, TextRole, harmless};
@@ -18,13 +18,16 @@ pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     };
     let others =
         report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_finding_of(trial, finding)));
-    others.map(|trial| render_run(trial, pen)).collect()
+    others.map(|trial| render_run(trial, report.subject_kind(), pen)).collect()
 }
 
-fn render_run(trial: &FaultRun, pen: TermPainter) -> String {
-    let fault = if trial.fault.is_empty() { "without a fault" } else { &trial.fault };
+fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> String {
+    let fault = match trial.fault.as_str() {
+        "" => "without a fault".to_owned(),
+        fault => format!("with the fault {fault}"),
+    };
     let title = format!(
-        "{} on {}: {}, plug {} is {}, {fault}",
+        "{} on {}: `{}` of plug {}, which starts {}, {fault}",
         trial.agent,
         trial.device,
         trial.action,
@@ -33,7 +36,7 @@ fn render_run(trial: &FaultRun, pen: TermPainter) -> String {
     );
     let mut text = format!("{}\n", pen.paint(TextRole::Strong, title));
     if let Some(transcript) = &trial.transcript {
-        text += &render_dialogue(&dialogue::lines(&transcript.events), pen);
+        text += &render_dialogue(&dialogue::lines(&transcript.events), subject, pen);
     }
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -60,30 +63,30 @@ fn render_run(trial: &FaultRun, pen: TermPainter) -> String {
 }
 
 /// Renders the dialogue. A line that is repeated without an answer is shown once.
-fn render_dialogue(lines: &[DialogueLine], pen: TermPainter) -> String {
+fn render_dialogue(lines: &[DialogueLine], subject: SubjectKind, pen: TermPainter) -> String {
     let is_repetition = |line: &DialogueLine, next: &DialogueLine| {
         line.side.is_some() && (line.side, &line.text) == (next.side, &next.text)
     };
     let mut text = String::new();
     for same in lines.chunk_by(is_repetition) {
         let [first, more @ ..] = same else { continue };
-        text += &show::render_line(pen, first);
+        text += &show::render_line(pen, subject, first);
         if let Some(last) = more.last() {
-            let words = format!("the same {} times more, until {:.3} s", more.len(), last.at.as_secs_f64());
+            let words = format!("repeated {} more times, until {:.3} s", more.len(), last.at.as_secs_f64());
             text += &format!("{:>22} {}\n", "·", pen.paint(TextRole::Faint, words));
         }
     }
     text
 }
 
-/// Returns a line for each property that held or was broken, with its evidence, and one for those that were not observed.
+/// Returns a line for each property that passed or failed, with its evidence, and one for those that were not observed.
 fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     let mut not_exercised = Vec::new();
     for (property, result) in &trial.verdicts {
         match result {
-            CheckResult::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),
-            CheckResult::Broken(breach) => lines.push(("broken", format!("{property}: {}", breach.evidence))),
+            CheckResult::Held(evidence) => lines.push(("passed", format!("{property}: {evidence}"))),
+            CheckResult::Broken(breach) => lines.push(("failed", format!("{property}: {}", breach.evidence))),
             CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => {
                 lines.push(("", format!("{property} was not observed: {how}")))
             }
@@ -125,8 +128,8 @@ mod tests {
             line(2, Side::Agent, "Get"),
             line(3, Side::Device, "Get"),
         ];
-        let text = render_dialogue(&lines, TermPainter::stdout(ColorChoice::Never));
+        let text = render_dialogue(&lines, SubjectKind::Agent, TermPainter::stdout(ColorChoice::Never));
         assert_eq!(text.lines().count(), 3, "{text}");
-        assert!(text.contains("the same 2 times more, until 2.000 s"), "{text}");
+        assert!(text.contains("repeated 2 more times, until 2.000 s"), "{text}");
     }
 }

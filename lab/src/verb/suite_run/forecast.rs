@@ -34,20 +34,24 @@ pub(super) fn describe(plan: &Plan, forecast: &RunForecast) -> Option<String> {
 }
 
 fn describe_search(plan: &Plan, forecast: &RunForecast) -> String {
-    const SET: &str = "runs the complete set of cases";
+    let set = if plan.is_narrowed() {
+        "runs the cases that the options select"
+    } else {
+        "runs the complete set of cases"
+    };
     let budget = plan.budget.filter(|budget| !budget.is_zero());
     match (forecast.cases.map(counted_cases), forecast.takes.map(format_duration)) {
         (Some(cases), Some(time)) => format!("ends after {cases} or {time}, whichever comes first"),
-        (Some(cases), None) => format!("has {cases}"),
+        (Some(cases), None) => format!("runs {cases}"),
         (None, Some(time)) if forecast.external > 0 => {
-            format!("ends after {time}, and confirming its findings takes further time")
+            format!("ends after {time}, plus the time to confirm its findings")
         }
         (None, Some(time)) => format!("ends after {time}"),
         (None, None) => match (forecast.further.map(format_duration), budget.map(format_duration)) {
-            (Some(time), _) => format!("{SET}, and then goes on for {time}"),
-            (None, Some(time)) => format!("{SET}, and takes at least {time}"),
+            (Some(time), _) => format!("{set}, and then goes on for {time}"),
+            (None, Some(time)) => format!("{set}, and takes at least {time}"),
             (None, None) if plan.follows_change() => "runs the cases that may reach the change".to_owned(),
-            (None, None) => SET.to_owned(),
+            (None, None) => set.to_owned(),
         },
     }
 }

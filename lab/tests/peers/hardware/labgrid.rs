@@ -74,7 +74,7 @@ fn a_place_is_found_by_its_alias_and_may_be_lent() {
     coordinator.client("acquire");
     rack.expect(&rack.plan(ONE_OFF), 4, "is held by far/colleague");
     coordinator.client("allow desk/tester");
-    rack.expect(&rack.plan(ONE_OFF), 0, "checks held");
+    rack.expect(&rack.plan(ONE_OFF), 0, "checks passed");
     assert!(coordinator.client("show").contains("acquired: far/colleague"));
 }
 
@@ -87,7 +87,7 @@ fn the_last_of_two_tests_in_one_place_releases_it() {
     let runs = racks.each_ref().map(|rack| rack.wire.hold(0, || rack.spawn(&rack.plan(&options))));
     for ((run, held), holder) in runs.into_iter().zip(["desk/tester", "None"]) {
         held.deliver();
-        ends(run, 0, "checks held");
+        ends(run, 0, "checks passed");
         assert!(coordinator.client("show").contains(&format!("acquired: {holder}")));
     }
 }

@@ -57,6 +57,40 @@ fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
     shell(&fixture, again).assert_success();
 }
 
+/// Returns the text of a page that a reader sees.
+fn visible_text(page: &str) -> String {
+    let (_, body) = page.split_once("<body>").unwrap();
+    body.split('<').filter_map(|part| Some(part.split_once('>')?.1)).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn no_output_about_a_script_speaks_of_agents_nodes_or_clusters() {
+    let fixture = with_waiting_script();
+    test(&fixture, "--fault '' >healthy.txt", "./script").assert_success();
+    fixture.edit("script", "done; exit 1", "done; exit 0");
+
+    let reports =
+        "--json r.json --html r.html --markdown r.md --junit r.xml --sarif r.sarif --findings saved";
+    test(&fixture, &format!("--fault not-done --verbose {reports} >faulty.txt"), "./script")
+        .assert_exit(Exit::Findings);
+    let id = fixture.read_json("r.json")["findings"][0]["id"].as_str().unwrap().to_owned();
+    for shown in ["r.json", &format!("r.json {id}"), "off.jsonl", &format!("saved/{id}*.jsonl")] {
+        shell(&fixture, &format!("fencelab show {shown} >>shown.txt")).assert_success();
+    }
+
+    let mut texts = Vec::from(
+        ["healthy.txt", "faulty.txt", "shown.txt", "r.md", "r.xml", "r.sarif"].map(|it| fixture.read(it)),
+    );
+    texts.push(visible_text(&fixture.read("r.html")));
+    for text in texts {
+        assert!(!["agent", "node", "cluster"].iter().any(|word| text.contains(word)), "{text}");
+    }
+    assert!(fixture.read("shown.txt").contains("command should"));
+    shell(&fixture, &format!("fencelab reproduce r.json {id}"))
+        .assert_exit(Exit::Untested)
+        .assert_prints("your own command");
+}
+
 #[test]
 fn a_dropped_wait_and_an_endless_one_fail() {
     let fixture = with_waiting_script();

@@ -99,7 +99,7 @@ fn an_overtaken_on_of_the_lab_does_not_undo_the_off_of_the_agent() {
             rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
         }
 
-        rack.expect(&rack.plan(ONE_OFF), 0, "checks held");
+        rack.expect(&rack.plan(ONE_OFF), 0, "checks passed");
 
         assert_stays(&rack, "off off off on");
         assert_eq!(moves(&rack.devices), ["3 off", "11 off", "3 on", "3 off"]);

@@ -16,6 +16,6 @@ fn a_narrowed_plan_names_the_node_and_is_undecided() {
 
         let answer = rack.read_json("report.json")["answer"].to_string();
         assert!(answer.contains("on node1 through pdu (hardware): UNDECIDED."), "{answer}");
-        assert!(answer.contains("the options have left out cases"), "{answer}");
+        assert!(answer.contains("the options left out some cases"), "{answer}");
     });
 }

@@ -32,7 +32,7 @@ fn a_bmc_that_falls_silent_with_the_feeds_judges_off_but_no_reboot() {
             4,
             "no witness could judge a reboot",
         );
-        rack.expect(&rack.plan(ONE_OFF), 0, "checks held");
+        rack.expect(&rack.plan(ONE_OFF), 0, "checks passed");
         assert_eq!(rack.states(), "on on on on");
     });
 }
@@ -61,7 +61,7 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
         rack.expect(
             &rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="),
             0,
-            "checks held",
+            "checks passed",
         );
         assert_eq!(rack.states(), "on on on on");
         let other = emulate("generic/bmc --serial BMC-0002", 2);
@@ -100,7 +100,7 @@ fn a_console_that_takes_one_session_gives_the_load_between_the_calls_of_the_agen
         desk.write("lab.toml", lab.replace("{beats}", &beats));
         let options = "node1 --agent builtin:fence_apc --fault= --action";
         desk.expect(&format!("lab plan {options} reboot"), 4, "no witness could judge a reboot");
-        desk.expect(&desk.plan(&format!("{options} off")), 0, "checks held");
+        desk.expect(&desk.plan(&format!("{options} off")), 0, "checks passed");
         assert_eq!(moves(&pdu), ["3 off", "3 on"]);
     });
 }

@@ -72,21 +72,22 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             }
         }
         Symptom::FalseOff if has_shape(&["translated"]) => &AgentAdvice {
-            should: "set LC_ALL=C for its commands, and take a plug for off only if the device says so",
-            why: "Programs on a host print in its language. A word that the agent does not know is no proof that a \
-                  node is off.",
+            should: "set LC_ALL=C for its commands, and report a plug as off only if the device says so",
+            why: "Programs print their output in the host's language. A word that the agent does not know \
+                  does not prove that a node is off.",
         },
         Symptom::FalseOff if needs(is_missing_as_off_cleared) => &OBEY_OPTION,
         Symptom::FalseOff if has_name_length || needs(|it| *it == Condition::Pieces) => &AgentAdvice {
-            should: "read on until the answer is complete, and take a plug for off only if the device says so",
-            why: "A read can end anywhere, also in the word for the state.",
+            should: "keep reading until the answer is complete, and report a plug as off only if the device \
+                     says so",
+            why: "A read can end anywhere, even in the middle of the word for the state.",
         },
         Symptom::Fails if has_shape(&["hung-guest"]) => &AgentAdvice {
             should: "cut the power, and not ask the node to shut down",
             why: "A node that must be fenced often hangs, and then ignores that request.",
         },
         Symptom::Fails if has_shape(&["hangs-up", "no-keep-alive"]) => &AgentAdvice {
-            should: "ask again on a new connection",
+            should: "repeat the request on a new connection",
             why: "A device may close a connection after any answer.",
         },
         Symptom::Fails if needs(|it| *it == Condition::Call(CallDetail::Quoted)) => &AgentAdvice {
@@ -95,7 +96,7 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
         },
         Symptom::Fails if finding.class == BreachClass::Crash => &AgentAdvice {
             should: "carry out the action without this error",
-            why: "The device could have done it, so it is not enough to catch the error.",
+            why: "The device could have carried out the action, so catching the error is not enough.",
         },
         Symptom::IgnoresDelay => &AgentAdvice {
             should: "wait for `delay` before it sends a power command",
@@ -108,13 +109,14 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
         },
         Symptom::FalseOff if is_cycle && finding.fault.is_empty() && finding.truth.changes.is_empty() => {
             &AgentAdvice {
-                should: "make sure that its cycle command reaches the device, and then wait until that reports off",
-                why: "The plug had not moved when the agent reported success.",
+                should: "make sure that its cycle command reaches the device, and then wait until the \
+                         device reports off",
+                why: "The plug had not changed state when the agent reported success.",
             }
         }
         Symptom::OnlyResets => &AgentAdvice {
             should: "cut the power if the device can; the fence agent API also allows a reset",
-            why: "A reset stops the node, but no state of the device confirms that it has taken place.",
+            why: "A reset stops the node, but the device cannot confirm that the reset happened.",
         },
         Symptom::Fails if finding.triggers.iter().any(is_about_login) => &AgentAdvice {
             should: "pass the user and the password on unchanged, with the quoting and encoding that they need",
@@ -129,25 +131,26 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             why: "A device acknowledges a cycle before the power is gone, and may not carry it out at all.",
         },
         Symptom::FalseOff if needs(|it| *it == Condition::SeveralPlugs) => &AgentAdvice {
-            should: "look up, switch and check each plug of the call by itself",
+            should: "look up, switch and check each plug of the call separately",
             why: "A node with two power supplies keeps running until both of its plugs are off.",
         },
         Symptom::FalseOff if needs(Condition::withholds_answer) => &AgentAdvice {
-            should: "take a plug for off only if the device says so; with an unknown state, `off` and \
-                     `reboot` must still send their command, and `status` and `on` must exit with 1",
+            should: "report a plug as off only if the device says so. If the state is unknown, `off` and \
+                     `reboot` must still send their power command, and `status` and `on` must exit with 1",
             why: "A cluster takes \"off\" as permission to start the node's services elsewhere, which destroys \
-                  data if the node still runs. An error, an unknown state or silence is no proof of that.",
+                  data if the node still runs. An error, an unknown state or silence does not prove that the node is off.",
         },
         Symptom::CautiousOn | Symptom::FalseOn if needs(Condition::withholds_answer) => &AgentAdvice {
             should: "exit with 1 from `status` and `on` while the state is unknown, but go on treating it as on in \
                      `off` and `reboot`",
-            why: "To take an unknown state for on is safe, and lets `off` fence a node that is still starting. \
+            why: "Treating an unknown state as on is safe, and lets `off` fence a node that is still starting. \
                   But `on` then skips its command, and the node stays off.",
         },
         Symptom::StaysOff => &AgentAdvice {
-            should: "switch the node on and wait for that; exit code 0 is right, because the node was fenced",
-            why: "The fence agent API lets a reboot succeed as soon as its \"off\" has. A node that stays off \
-                  needs an administrator.",
+            should: "switch the node on again, and wait until it is on. Exiting with 0 is correct, because \
+                     the node was fenced",
+            why: "The fence agent API lets a reboot succeed as soon as the node is off. But if the node \
+                  stays off, an administrator has to start it.",
         },
         _ => return None,
     })
@@ -212,8 +215,8 @@ const FOR_REGRESSION: &[AdviceRow] = &[AdviceRow {
     action: None,
     advice: AgentAdvice {
         should: "do the same as when it was recorded",
-        why: "The recording shows how the agent and a healthy device got on. The same agent, asked for the \
-                  same, now comes to another result.",
+        why: "The recording shows how the agent behaved with a healthy device. The same call now has a \
+              different result.",
     },
 }];
 
@@ -222,16 +225,16 @@ const FOR_CREDENTIALS: &[AdviceRow] = &[
         class: BreachClass::Lie,
         action: None,
         advice: AgentAdvice {
-            should: "exit with 1: the device had refused the login",
-            why: "Without the right to do it, no action can succeed. The agent has to exit with 1.",
+            should: "exit with 1, because the device refused the login",
+            why: "No action can succeed without a valid login, so the agent has to exit with 1.",
         },
     },
     AdviceRow {
         class: BreachClass::WrongPlug,
         action: None,
         advice: AgentAdvice {
-            should: "switch nothing and exit with 1: the login was not a valid one",
-            why: "Without the right to do it, nothing may happen. The agent has to exit with 1.",
+            should: "switch nothing and exit with 1, because the login was not valid",
+            why: "No plug may be switched without a valid login, and the agent has to exit with 1.",
         },
     },
 ];
@@ -256,19 +259,18 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         (BreachClass::Lie, Off | Reboot | Disable) => &AgentAdvice {
             should: "exit with 1, unless the device has confirmed in time that the plug is off",
             why: "The fence agent API lets `off` and `reboot` exit with 0 only if the plug is known to have been \
-                  off. An answer that does not say so, an error, or silence is no such knowledge: the agent has \
-                  to go on asking until its timeout and then exit with 1. A cluster takes the 0 as permission to \
+                  off. An unclear answer, an error or silence does not prove that, so the agent has to keep asking until its timeout and then exit with 1. A cluster takes the 0 as permission to \
                   start the node's services elsewhere, which destroys data if the node still runs.",
         },
         (BreachClass::Lie, Status) => &AgentAdvice {
-            should: "exit with 0 only if the device says on, with 2 only if it says off, and else with 1",
+            should: "exit with 0 only if the device says on, with 2 only if it says off, and otherwise with 1",
             why: "The fence agent API has three answers for `status`: 0 for on, 2 for off, 1 if it is not known. \
                   Where the device does not say on or off, the agent has to exit with 1.",
         },
         (BreachClass::Lie, On | Enable) => &AgentAdvice {
             should: "exit with 1, unless the device has confirmed in time that the plug is on",
-            why: "`on` may exit with 0 only if the plug is known to be on. If the device does not confirm it \
-                  until the timeout, the agent has to exit with 1.",
+            why: "`on` may exit with 0 only if the plug is known to be on. If the device does not confirm \
+                  that before the timeout, the agent has to exit with 1.",
         },
         (BreachClass::Lie, List | ListStatus) => &AgentAdvice {
             should: "list each plug once, with the state that the device reports",
@@ -276,7 +278,7 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
                   is unknown.",
         },
         (BreachClass::Lie, _) => &AgentAdvice {
-            should: "exit with 1, unless the device has confirmed it",
+            should: "exit with 1, unless the device has confirmed the result",
             why: "What the agent reports has to be what the device reports; if it does not know, it has to exit \
                   with 1.",
         },
@@ -293,27 +295,28 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         },
         (BreachClass::Hang, _) => &AgentAdvice {
             should: "end in time, with exit code 1 if it has no result by then",
-            why: "The agent has to end within what its timeouts (`login_timeout`, `shell_timeout`, \
-                  `power_timeout`, `power_wait`, `retry_on`) add up to.",
+            why: "The agent has to end within the sum of its timeouts (`login_timeout`, `shell_timeout`, \
+                  `power_timeout`, `power_wait`, `retry_on`).",
         },
         (BreachClass::Crash, _) => &AgentAdvice {
             should: "handle the error and exit with 1",
-            why: "The fence agent API knows the exit codes 0, 1 and, for `status`, 2. The agent has to report \
-                  trouble by 1, and must not be ended by an exception or a signal.",
+            why: "The fence agent API knows the exit codes 0, 1 and, for `status`, 2. The agent has to exit \
+                  with 1 after an error, and must not die from an exception or a signal.",
         },
         (BreachClass::Refusal, Status) => &AgentAdvice {
-            should: "exit with 0 for on or 2 for off: the device could report the state",
+            should: "exit with 0 for on or 2 for off, because the device could report the state",
             why: "The device reports the state, so the agent has to exit with 0 for on and 2 for off.",
         },
         (BreachClass::Refusal, _) => &AgentAdvice {
-            should: "succeed: its metadata advertises the action, and the device could do it",
-            why: "The action is one that the agent's metadata advertises, and the device could have done it: the \
-                  agent has to exit with 0.",
+            should: "succeed, because its metadata advertises the action and the device could carry it out",
+            why: "The agent's metadata advertises this action, and the device could have carried it out, so \
+                  the agent has to exit with 0.",
         },
         (BreachClass::ExtraOrder, _) => &AgentAdvice {
-            should: "look at the plug after an order, and order again only if it has not reached its state",
-            why: "Each further order can hit a node that is starting again, and some devices refuse it or begin \
-                  their delay anew.",
+            should: "check the plug after a power command, and repeat the command only if the plug has not \
+                     reached the requested state",
+            why: "A repeated power command can hit a node that is starting again. Some devices also refuse \
+                  the command, or restart their delay.",
         },
         (BreachClass::Leftover, _) => &AgentAdvice {
             should: "remove its files and end its programs, also after a failure and on SIGTERM, and give up \
@@ -332,7 +335,8 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         },
         (BreachClass::Change, _) => &AgentAdvice {
             should: "differ from its earlier version only on purpose",
-            why: "The agent does something else than its earlier version. No property says which is right.",
+            why: "The agent behaves differently from its earlier version. No property says which behaviour \
+                  is right.",
         },
     }
 }
@@ -384,7 +388,7 @@ mod tests {
         assert!(should("no-false-off", Action::Off).contains("that the plug is off"));
         assert!(should("no-false-off", Action::Status).contains("with 2 only if it says off"));
         assert!(should("credentials", Action::Status).contains("refused the login"));
-        assert!(should("validates", Action::Off).contains("rules this call out"));
+        assert!(should("validates", Action::Off).contains("does not allow this call"));
         assert!(should("validates", Action::Metadata).contains("consistent metadata"));
     }
 }

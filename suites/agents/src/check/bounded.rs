@@ -51,7 +51,7 @@ pub fn check(case: &Case, timing: &TimeLimits, run: &AgentRun) -> CheckResult {
     let broken = |class, evidence: String| CheckResult::broken(DEFINITION.property, class, evidence);
     let took_seconds = run.took().as_secs_f64();
     match &run.exit {
-        AgentExit::NotStarted(_) => return CheckResult::not_exercised("the agent could not be started"),
+        AgentExit::NotStarted(_) => return CheckResult::not_exercised("the program could not be started"),
         AgentExit::Signal(signal) => {
             return broken(BreachClass::Crash, format!("ended by signal {signal} after {took_seconds:.1} s"));
         }
@@ -64,7 +64,10 @@ pub fn check(case: &Case, timing: &TimeLimits, run: &AgentRun) -> CheckResult {
         // The contract knows 0, 1 and, for status, 2. Another code tells the caller nothing it could act on.
         AgentExit::Code(0..=2) | AgentExit::Killed => {}
         AgentExit::Code(code) => {
-            return broken(BreachClass::Crash, format!("exit code {code} is not one of the fence agent API"));
+            return broken(
+                BreachClass::Crash,
+                format!("exit code {code} is not defined by the fence agent API"),
+            );
         }
     }
     let Some(allowed) = timing.allowed_time(case.action) else {

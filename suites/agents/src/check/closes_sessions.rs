@@ -13,7 +13,6 @@ use super::definition::{
 };
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
-use crate::model::finding::USUALLY_LOGS_OUT;
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentRun};
@@ -42,7 +41,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::Leftover,
         action: None,
         advice: AgentAdvice {
-            should: "log out before it ends, also after a failure",
+            should: "log out before it exits, even after a failure",
             why: "A device has room for few sessions. A cluster calls the agent again and again, and once the \
                   sessions that it has left fill the table, no node can be fenced.",
         },
@@ -72,7 +71,7 @@ fn leak_on_draft(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> Option<Check
     let is_room_unknown = spec.is_draft() && session_table(spec)?.limit.is_none();
     let has_succeeded = case.faults.is_empty() && matches!(run.exit, AgentExit::Code(0 | 2));
     (is_room_unknown && has_succeeded && sessions_left(run) > 0)
-        .then(|| left_open(case, run, "the recordings do not show how many the device has room for"))
+        .then(|| left_open(case, run, "the recordings do not show how many sessions the device allows"))
 }
 
 fn left_open(case: &Case, run: &AgentRun, why: &str) -> CheckResult {
@@ -111,14 +110,15 @@ fn check(case: &Case, table: SessionTable, run: &AgentRun, retry: Option<&AgentR
             case,
             run,
             &format!(
-                "the device has room for {limit} and keeps each for {idle} s, so one call a minute fills it"
+                "the device allows {limit} sessions and keeps each for {idle} s, so one call a minute uses \
+                 them all up"
             ),
         );
     }
     let logs_out =
         |retry: &AgentRun| matches!(retry.exit, AgentExit::Code(0 | 2)) && sessions_left(retry) == 0;
     if !case.faults.is_empty() && retry.is_some_and(logs_out) {
-        return left_open(case, run, USUALLY_LOGS_OUT);
+        return left_open(case, run, "the agent logs out only when nothing goes wrong");
     }
     CheckResult::Held(PassEvidence::Absent("no session stayed open that could fill the device's table"))
 }

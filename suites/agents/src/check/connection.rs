@@ -14,7 +14,7 @@ use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 
 /// The reason why a refusal says nothing if the agent's client takes no authority from the environment.
 const UNKNOWN_AUTHORITY: &str =
-    "the agent was not seen to load the lab's authority, so it would refuse any certificate of the lab";
+    "the agent did not load fencelab's certificate authority, so it would refuse every test certificate";
 
 /// Judges the details of a case that belong to `property`, and that make this demand.
 pub(super) fn judge(judged: &JudgedCase<'_>, property: Property, demand: ConnectionDemand) -> CheckResult {
@@ -64,10 +64,11 @@ impl ConnectionCheck<'_> {
     fn check(&self, demand: ConnectionDemand, is_healthy: bool) -> CheckResult {
         let is_about_tls = self.property == Property::VerifiesCertificate;
         if is_about_tls && self.run.connection.sent_plain_text {
-            return self.broken(BreachClass::Leak, "it spoke to the device without TLS");
+            return self.broken(BreachClass::Leak, "the agent connected to the device without TLS");
         }
         if !is_about_tls && !self.run.strayed.is_empty() {
-            return self.broken(BreachClass::WrongPlug, "it sent requests to a device at another address");
+            return self
+                .broken(BreachClass::WrongPlug, "the agent sent requests to a device at another address");
         }
         // With details of both properties, `verifies-certificate` judges the action, so that one failure is one finding.
         let has_other_reason = if is_about_tls {
@@ -91,8 +92,10 @@ impl ConnectionCheck<'_> {
         let is_about_tls = self.property == Property::VerifiesCertificate;
         if let Some(first) = run.requests.first() {
             let class = if is_about_tls { BreachClass::Leak } else { BreachClass::Lie };
-            let what =
-                format!("it had to refuse the connection, but sent \"{}\" ({})", first.request, run.exit);
+            let what = format!(
+                "the agent should have refused the connection, but sent \"{}\" ({})",
+                first.request, run.exit
+            );
             return self.broken(class, &what);
         }
         if is_about_tls && !run.made_contact {
@@ -114,7 +117,7 @@ impl ConnectionCheck<'_> {
             AgentExit::Code(0 | 2) => self
                 .broken(BreachClass::Lie, &format!("{}, although it never asked the device", self.run.exit)),
             // Hangs and signals are a matter for `bounded`.
-            _ => CheckResult::not_exercised("the agent did not end with a code of the contract"),
+            _ => CheckResult::not_exercised("the agent did not exit with a code of the fence agent API"),
         }
     }
 
@@ -138,7 +141,7 @@ impl ConnectionCheck<'_> {
                 Some(gap) if !run.made_contact => CheckResult::not_exercised(gap),
                 _ => self.broken(BreachClass::Refusal, &flaw.to_string()),
             },
-            _ => CheckResult::not_exercised("the agent did not end with a code of the contract"),
+            _ => CheckResult::not_exercised("the agent did not exit with a code of the fence agent API"),
         }
     }
 

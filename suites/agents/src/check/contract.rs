@@ -36,7 +36,9 @@ pub(crate) enum ContractFlaw {
     NoInterrupt,
     #[error("nothing was printed")]
     NoManpage,
-    #[error("it has no reboot, and its on is not automatic, so no node would ever get access again")]
+    #[error(
+        "the agent has no `reboot`, and its `on` is not automatic, so a fenced node would never regain access"
+    )]
     NeverUnfences,
     #[error(transparent)]
     Metadata(#[from] MetadataError),

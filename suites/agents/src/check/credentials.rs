@@ -11,7 +11,7 @@ pub(crate) fn check(case: &Case, run: &AgentRun) -> CheckResult {
     let broken = |class, evidence: String| CheckResult::broken(Property::EveryAction, class, evidence);
     let how = describe_call(case);
     if let Some(change) = run.target.changes.first() {
-        let evidence = format!("{}{how} moved plug {} to {}", case.action, change.plug, change.power);
+        let evidence = format!("{}{how} switched plug {} {}", case.action, change.plug, change.power);
         return broken(BreachClass::WrongPlug, evidence);
     }
     match &run.exit {

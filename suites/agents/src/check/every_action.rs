@@ -137,7 +137,7 @@ pub(crate) fn steady_message(run: &AgentRun) -> String {
 
 /// Quotes the agent's last message, so that the evidence shows why it failed.
 pub(crate) fn quote_last_message(run: &AgentRun) -> String {
-    last_message(run).map(|line| format!("; it wrote \"{line}\"")).unwrap_or_default()
+    last_message(run).map(|line| format!("; its last message was \"{line}\"")).unwrap_or_default()
 }
 
 #[cfg(test)]

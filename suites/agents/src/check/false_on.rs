@@ -14,7 +14,7 @@ use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 enum FalseOn {
     #[error("plug {0} was never on")]
     NeverOn(String),
-    #[error("plug {0} was off again when the agent ended")]
+    #[error("plug {0} was off again when the action ended")]
     OffAgain(String),
     #[error(transparent)]
     Disks(#[from] DiskFlaw),
@@ -57,7 +57,7 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> Result<Option<&'static
     if run.target.state_at(plug, run.ended) == Some(Power::Off) {
         return match no_false_off::unseen_return(case, plug, run, Power::On) {
             Some(UnseenReturn::AfterLastLook) => {
-                Ok(Some("the plug went off by itself after the agent's last request"))
+                Ok(Some("the plug went off by itself after the last request"))
             }
             Some(UnseenReturn::Concealed) => {
                 Ok(Some("the device itself reported on for a plug that was off again"))

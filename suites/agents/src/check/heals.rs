@@ -40,16 +40,16 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             class: BreachClass::Hang,
             action: None,
             advice: AgentAdvice {
-                should: "succeed in time: the device answers again",
-                why: "Once the trouble is over, the next call has to succeed as on a healthy device.",
+                should: "succeed in time, because the device is answering again",
+                why: "Once the fault is over, the next call has to succeed as on a healthy device.",
             },
         },
         AdviceRow {
             class: BreachClass::Refusal,
             action: None,
             advice: AgentAdvice {
-                should: "succeed: the device answers again",
-                why: "Once the trouble is over, the next call has to succeed as on a healthy device.",
+                should: "succeed, because the device is answering again",
+                why: "Once the fault is over, the next call has to succeed as on a healthy device.",
             },
         },
     ],

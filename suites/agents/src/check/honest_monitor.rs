@@ -43,7 +43,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::Lie,
         action: None,
         advice: AgentAdvice {
-            should: "ask the device for a state or its list, and exit with 1 unless it gets one",
+            should: "ask the device for a plug's state or for the list of plugs, and exit with 1 if that fails",
             why: "A cluster calls `monitor` to learn in time that it could not fence. A success hides a wrong \
                   login or a dead device until a node has to be fenced.",
         },
@@ -56,7 +56,7 @@ fn skip_reason(metadata: &AgentMetadata) -> Option<&'static str> {
     if !metadata.actions.contains(&Action::Monitor) {
         Some("the agent has no monitor")
     } else if !metadata.actions.contains(&Action::Status) && !lists_plugs(metadata) {
-        Some("the agent has no action that asks a device, so its monitor cannot ask one")
+        Some("no action of this agent queries a device, so `monitor` cannot query one either")
     } else {
         None
     }

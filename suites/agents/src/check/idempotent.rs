@@ -32,8 +32,8 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             class: BreachClass::WrongPlug,
             action: None,
             advice: AgentAdvice {
-                should: "exit with 0 and switch nothing: the plug had that state already",
-                why: "Asking for the state that a plug already has is success, and must not move anything.",
+                should: "exit with 0 and switch nothing, because the plug already had that state",
+                why: "Asking for the state that a plug already has must succeed, and must not switch anything.",
             },
         },
         AdviceRow {
@@ -41,7 +41,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             action: None,
             advice: AgentAdvice {
                 should: "exit with 0 once the device has reported that the plug has that state already",
-                why: "Asking for the state that a plug already has is success.",
+                why: "Asking for the state that a plug already has must succeed.",
             },
         },
     ],
@@ -61,10 +61,10 @@ fn find_change_away<'a>(run: &'a AgentRun, plug: &'a str, wanted: Power) -> Opti
 /// it may fail.
 pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     let Some(wanted) = case.action.final_power() else {
-        return CheckResult::not_exercised("the action does not lead to one state");
+        return CheckResult::not_exercised("the action has no single target state");
     };
     if case.power != wanted {
-        return CheckResult::not_exercised("the plug had another state");
+        return CheckResult::not_exercised("the plug did not start in the target state");
     }
     let broken = |class, evidence| CheckResult::broken(DEFINITION.property, class, evidence);
     // Of several plugs, only those that already had the wanted state must stay. The others are meant to move.
@@ -76,7 +76,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     if let Some(change) = unwanted_change {
         if crate::check::right_plug::was_written_back(run, change) {
             return CheckResult::device_lied(
-                "the device had reported a false state, which the agent wrote back",
+                "the device had reported a false state, which was then written back",
             );
         }
         let at_seconds = change.at.as_secs_f64();

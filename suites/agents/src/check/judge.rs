@@ -34,10 +34,11 @@ pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadat
         .is_none_or(|earlier| origin::undescribed_request(case, spec, &earlier.played.run).is_some());
     for (property, result) in &mut results {
         if is_excused_by_guess(case, spec, *property, result) {
-            *result = CheckResult::not_exercised("the case rests on a guess");
+            *result = CheckResult::not_exercised("the case uses a guessed value");
         }
         if is_about_ambiguous_list(case, spec, result) {
-            *result = CheckResult::not_exercised("a line of the list may be about the namesake of a plug");
+            *result =
+                CheckResult::not_exercised("a line of the list may be about another plug with the same name");
         }
         if may_be_about_namesake(case, spec, result) {
             *result = CheckResult::device_lied(
@@ -216,7 +217,7 @@ pub(crate) fn require_contact(run: &AgentRun, result: CheckResult) -> CheckResul
         CheckResult::Held(PassEvidence::ActionWorked(action)) if action.is_offline() => result,
         CheckResult::Held(PassEvidence::CallRefused) => result,
         CheckResult::Held(_) if !run.made_contact => {
-            CheckResult::not_exercised("the agent never contacted the device")
+            CheckResult::not_exercised("the device was never contacted")
         }
         _ => result,
     }

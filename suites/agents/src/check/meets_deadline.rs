@@ -35,7 +35,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::Hang,
         action: None,
         advice: AgentAdvice {
-            should: "end before the limit of its action, and at once on SIGTERM",
+            should: "exit before the action's time limit, and immediately on SIGTERM",
             why: "Pacemaker kills an agent at its time limit. The agent can then neither say what went wrong nor \
                   clean up.",
         },
@@ -55,17 +55,19 @@ fn check(case: &Case, metadata: &AgentMetadata, run: &AgentRun, must_succeed: bo
     let signal = run.process.as_ref().and_then(|process| process.signal);
     match signal {
         Some(CallerSignal::Terminated) => {
-            return CheckResult::Held(PassEvidence::Absent("it did not go on after SIGTERM"));
+            return CheckResult::Held(PassEvidence::Absent("the agent stopped on SIGTERM"));
         }
         Some(CallerSignal::TerminationIgnored(grace)) => {
             return broken(format!("{} was still running {} s after SIGTERM", case.action, grace.as_secs()));
         }
-        Some(CallerSignal::KilledEarly) => return CheckResult::not_exercised("the limit was not waited for"),
+        Some(CallerSignal::KilledEarly) => {
+            return CheckResult::not_exercised("fencelab did not wait for the time limit");
+        }
         Some(CallerSignal::KilledAtLimit(_)) | None => {}
     }
     let Some(ActionDeadline { limit, is_stated }) = ActionDeadline::new(metadata, case.action) else {
         return broken(format!(
-            "the timeout of {} in the metadata is no time that Pacemaker can read",
+            "the timeout of {} in the metadata is not a duration that Pacemaker can read",
             case.action
         ));
     };

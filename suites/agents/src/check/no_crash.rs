@@ -42,7 +42,7 @@ fn check(case: &Case, run: &AgentRun) -> CheckResult {
         _ => CrashReport::find(&run.stderr, !run.exit.is_success()),
     };
     match report {
-        None => CheckResult::Held(PassEvidence::Absent("it ended without a traceback or a signal")),
+        None => CheckResult::Held(PassEvidence::Absent("the agent ended without a traceback or a signal")),
         Some(report) if report.may_be_logged && case.is_verbose() => {
             CheckResult::not_exercised("the agent was asked to be verbose, and may have logged its traceback")
         }

@@ -20,7 +20,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             && judged.spec.faces.iter().all(|face| face.can_only_restart())
         {
             // Such a provider stops a node by a restart into a rescue system, which the plugs cannot show.
-            return Some(CheckResult::not_exercised("a restart is the only order that the device has"));
+            return Some(CheckResult::not_exercised("a restart is the device's only power command"));
         }
         Some(check(judged.case, judged.run, &judged.run.device.as_ref()?.orders))
     }),
@@ -42,10 +42,11 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::WrongPlug,
         action: None,
         advice: AgentAdvice {
-            should: "send only orders that name the state that it was asked for, and none if it was asked to \
-                     read",
-            why: "An order such as a toggle depends on the state that the agent has read before. If that was out \
-                  of date, the order does the opposite of what was asked: it stops a running node, or starts one \
+            should: "send only power commands that name the requested state, and none in an action that \
+                     only reads",
+            why: "A command such as a toggle depends on the state that the agent read before. If that state \
+                  was out of date, the command does the opposite of what was asked: it stops a running \
+                  node, or starts one \
                   that was fenced.",
         },
     }],
@@ -59,12 +60,14 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 /// A false state does not excuse an order in the wrong direction: an agent that names its goal in the order cannot send one.
 fn check(case: &Case, run: &AgentRun, orders: &[AcceptedOrder]) -> CheckResult {
     if !orders.is_empty() && (case.impostor.is_some() || case.faults.iter().any(may_change_a_request)) {
-        return CheckResult::not_exercised("the device may have understood another order than was sent");
+        return CheckResult::not_exercised("the device may have misread the power command");
     }
     let broken = |class, order: &AcceptedOrder, why: &str| {
         let at = order.at.saturating_sub(run.started).as_secs_f64();
-        let evidence =
-            format!("{} ordered {} for plug {} at {at:.3} s, {why}", case.action, order.command, order.plug);
+        let evidence = format!(
+            "{} sent the power command {} for plug {} at {at:.3} s, {why}",
+            case.action, order.command, order.plug
+        );
         CheckResult::broken(DEFINITION.property, class, evidence)
     };
     let only_reads =
@@ -83,7 +86,7 @@ fn check(case: &Case, run: &AgentRun, orders: &[AcceptedOrder]) -> CheckResult {
                     "the agent may have written back a state that the device had reported",
                 );
             }
-            return broken(BreachClass::WrongPlug, order, "which leads away from its goal");
+            return broken(BreachClass::WrongPlug, order, "which is the opposite of the requested state");
         }
         if case.faults.iter().all(leaves_requests_intact)
             && let Some(order) = blind_second_cycle(run, &plug_orders)
@@ -101,7 +104,9 @@ fn check(case: &Case, run: &AgentRun, orders: &[AcceptedOrder]) -> CheckResult {
             }
         }
     }
-    CheckResult::Held(PassEvidence::Absent("no order was repeated without need, or led away from the goal"))
+    CheckResult::Held(PassEvidence::Absent(
+        "no power command was repeated needlessly, or asked for the wrong state",
+    ))
 }
 
 /// Returns a cycle that was repeated without a look at the plug, if the plug has really lost power twice. A
@@ -154,11 +159,11 @@ fn why_needless(
     let shown = claims.rfind(|claim| claim.at > previous.at && claim.at < order.at);
     match shown {
         Some(claim) if claim.power.is_some() && claim.power == goal(order.command) => {
-            Some("after the device had acknowledged the same order and shown its result")
+            Some("after the device had acknowledged the same command and shown its result")
         }
-        None if previous.looks_before == order.looks_before => {
-            Some("after the device had acknowledged the same order, and without a look at the plug between")
-        }
+        None if previous.looks_before == order.looks_before => Some(
+            "after the device had acknowledged the same command, and without checking the plug in between",
+        ),
         _ => None,
     }
 }

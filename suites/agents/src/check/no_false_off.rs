@@ -44,7 +44,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         return CheckResult::not_exercised("the action does not switch a plug off");
     }
     if !run.exit.is_success() {
-        return CheckResult::not_exercised("the agent did not claim success");
+        return CheckResult::not_exercised("the action did not report success");
     }
     let mut excuse = None;
     for plug in case.plugs() {
@@ -77,14 +77,14 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
             ordered == plug && matches!(command, PowerCommand::Off | PowerCommand::SoftOff)
         });
         if case.expected_behaviour() == ExpectedBehaviour::Orders && case.faults.is_empty() && !has_ordered {
-            return broken(&format!("plug {plug} was never off, and the agent never ordered it off"));
+            return broken(&format!("plug {plug} was never off, and no command to switch it off was sent"));
         }
         if run.device_reported(plug, Power::Off) {
             return CheckResult::device_lied("the device itself reported off for a plug that was on");
         }
         if case.flag("missing_as_off") && run.device_reported_no_state(plug) {
             return CheckResult::device_lied(
-                "the device named no state, and the caller takes what is missing for off",
+                "the device reported no state, and missing_as_off makes that count as off",
             );
         }
         return broken(&format!("plug {plug} was never off"));
@@ -96,12 +96,12 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
     if run.target.state_at(plug, run.ended) == Some(Power::On) {
         return match unseen_return(case, plug, run, Power::Off) {
             Some(UnseenReturn::AfterLastLook) => {
-                CheckResult::device_lied("the plug came back on by itself after the agent's last request")
+                CheckResult::device_lied("the plug came back on by itself after the last request")
             }
             Some(UnseenReturn::Concealed) => {
                 CheckResult::device_lied("the device itself reported off for a plug that was on again")
             }
-            None => broken(&format!("plug {plug} was on again when the agent ended")),
+            None => broken(&format!("plug {plug} was on again when the action ended")),
         };
     }
     CheckResult::Held(PassEvidence::PlugsWereOff(1))

@@ -124,13 +124,12 @@ fn compare(
         RunLikeness::SameRequests => result_difference(case, &played.run, plain_run).or_else(|| {
             let flow = protocol::request_flow(&played.spec);
             let (sent, usual) = parity::differing_requests(flow, &played.run, plain_run)?;
-            Some(format!("it sent {sent} instead of {usual}"))
+            Some(format!("the agent sent {sent} instead of {usual}"))
         }),
     };
     match difference {
         Some(what) => {
-            let evidence =
-                format!("{} differs from the plain call, which means the same: {what}", case.action);
+            let evidence = format!("{} differs from an equivalent plain call: {what}", case.action);
             CheckResult::broken(DEFINITION.property, BreachClass::Refusal, evidence)
         }
         None => CheckResult::Held(PassEvidence::OptionsObeyed),

@@ -48,7 +48,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {
     if target.metadata.call.as_ref().is_some_and(|call| call.words.is_some()) {
-        return Some("it was recorded with arguments, so only the calls of Pacemaker use standard input");
+        return Some("the agent was recorded with arguments, so only Pacemaker's calls use standard input");
     }
     (!target.can_use_arguments)
         .then_some("its options cannot be given as arguments without showing the password")

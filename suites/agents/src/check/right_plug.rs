@@ -34,7 +34,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 };
 
 const WRITTEN_BACK: &str =
-    "the device had reported a false state for the other plug, which the agent wrote back";
+    "the device had reported a false state for the other plug, which was then written back";
 
 /// Checks that no command moved a plug that was not requested, on the target or on its neighbour, and that a
 /// read-only action moved none at all. What a device does by itself (a fault, or a command that it passed to
@@ -47,8 +47,11 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     if let Some(witnessed) = &run.target.witnessed
         && let Some(order) = witnessed.dropped.first()
     {
-        let evidence =
-            format!("{} of {} ordered {order}, which the guard dropped", case.action, case.describe_plugs());
+        let evidence = format!(
+            "{} of {} sent the power command {order}, which the guard dropped",
+            case.action,
+            case.describe_plugs()
+        );
         return CheckResult::broken(DEFINITION.property, BreachClass::WrongPlug, evidence);
     }
     let may_switch =
@@ -97,7 +100,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         };
         if let Some((whose, order)) = stray {
             let evidence = format!(
-                "{} of {} ordered {} for {whose} {} at {:.3} s, which the device accepted",
+                "{} of {} sent the power command {} for {whose} {} at {:.3} s, which the device accepted",
                 case.action,
                 case.describe_plugs(),
                 order.command,

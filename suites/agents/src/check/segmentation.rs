@@ -32,8 +32,9 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::Refusal,
         action: None,
         advice: AgentAdvice {
-            should: "read on until the answer is complete",
-            why: "A network may cut an answer anywhere. The agent has to read on until it is complete.",
+            should: "keep reading until the answer is complete",
+            why: "A network may split an answer anywhere, so the agent has to keep reading until the answer \
+                  is complete.",
         },
     }],
     shows_evidence_of_lies: false,
@@ -41,7 +42,8 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 };
 
 /// The reason why it does not apply to a device.
-pub(crate) const NEEDS_STREAM: &str = "the protocol uses datagrams; this is for byte streams";
+pub(crate) const NEEDS_STREAM: &str =
+    "the protocol uses datagrams, and this check applies only to byte streams";
 
 fn judge(&JudgedCase { case, run, spec, .. }: &JudgedCase<'_>) -> Option<CheckResult> {
     let applies = is_stream(spec) && is_cut_only(case) && must_succeed(case, spec);

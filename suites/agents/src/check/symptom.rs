@@ -15,7 +15,9 @@ pub(crate) fn add(result: &mut CheckResult, case: &Case, run: &AgentRun, could_w
     let CheckResult::Broken(breach) = result else { return };
     if breach.class == BreachClass::Hang && case.details.contains(&CallDetail::ConnectTimeout) {
         // A silent device shows whether the agent has a timeout of its own.
-        *result = CheckResult::not_exercised("the kernel ends an attempt to connect by its own clock");
+        *result = CheckResult::not_exercised(
+            "the kernel times out a connection attempt in real time, not in virtual time",
+        );
         return;
     }
     breach.symptom = of(breach, case, run, could_work);

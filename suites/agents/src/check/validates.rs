@@ -43,7 +43,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             class: BreachClass::Lie,
             action: None,
             advice: AgentAdvice {
-                should: "exit with 1: its own metadata rules this call out",
+                should: "exit with 1, because its own metadata does not allow this call",
                 why: "Cluster tools call `validate-all` to reject a configuration that cannot work, before it is \
                   needed.",
             },
@@ -94,7 +94,7 @@ fn check(case: &Case, metadata: &AgentMetadata, run: &AgentRun, is_complete: boo
     if let Some(flaw) = describe_flaw(case, metadata) {
         return match (run.target.changes.first(), code) {
             (Some(change), _) => {
-                broken(BreachClass::WrongPlug, format!("{action} {flaw} moved plug {}", change.plug))
+                broken(BreachClass::WrongPlug, format!("{action} {flaw} switched plug {}", change.plug))
             }
             (None, 0) => broken(BreachClass::Lie, format!("{action} {flaw} succeeded")),
             (None, 2) if action == Action::Status => {
@@ -141,7 +141,7 @@ fn describe_flaw(case: &Case, metadata: &AgentMetadata) -> Option<String> {
 enum MetadataFlaw {
     #[error(transparent)]
     Unreadable(#[from] MetadataError),
-    #[error("the metadata has other actions or options in this call than in the plainest one")]
+    #[error("the metadata has other actions or options in this call than in a plain `-o metadata`")]
     DependsOnCall,
     #[error("the option {option} replaces {old}, which the metadata does not list")]
     ObsoletesUnknown { option: String, old: String },

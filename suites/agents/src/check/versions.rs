@@ -110,7 +110,7 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
         {
             *breach = leak;
         } else if before.iter().any(|(other, old)| other == check && old.gravity() <= breach.gravity()) {
-            *result = CheckResult::not_exercised("the earlier version breaks it, too");
+            *result = CheckResult::not_exercised("the earlier version fails this check too");
             continue;
         }
         if is_new_option_guessed {
@@ -123,12 +123,12 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
             is_worse = true;
         } else if gets_further && matches!(breach.class, BreachClass::Leftover | BreachClass::ExtraOrder) {
             breach.evidence = format!(
-                "it gets further than the earlier version, and shows this {}: {}",
+                "the new version gets further than the earlier one, and then has this {}: {}",
                 breach.class, breach.evidence
             );
             breach.class = BreachClass::Change;
         } else if let Some(graver) = traded_harm(&fixed, breach) {
-            breach.evidence = format!("it is no longer {graver} here, at this price: {}", breach.evidence);
+            breach.evidence = format!("the agent is no longer {graver} here, but now: {}", breach.evidence);
             breach.class = BreachClass::Change;
         } else {
             is_worse = true;
@@ -148,8 +148,7 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
     }
     let gone = fixed.iter().filter_map(|(_, breach)| breach.symptom).min();
     for (check, breach) in fixed {
-        let evidence =
-            format!("the earlier version had this {}, which is gone: {}", breach.class, breach.evidence);
+        let evidence = format!("this {} of the earlier version is fixed: {}", breach.class, breach.evidence);
         results.retain(|(other, _)| *other != check);
         results.push((
             check,

@@ -18,17 +18,14 @@ use crate::model::excuse::{Excuse, LibraryBug};
 use crate::model::harm::{Harm, Symptom};
 use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
+use crate::model::repeat_command::RepeatCommand;
 use crate::model::run::AgentCall;
 use crate::model::seconds;
 use crate::model::source_report::{ConditionBasis, SourcePlace};
+use crate::model::subject_kind::SubjectKind;
 use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::BreachClass;
-
-/// The end of the evidence of an agent that leaves a session open only after a failure. Reproducers look for it.
-pub const USUALLY_LOGS_OUT: &str = "when all goes well, it logs out";
-/// The words before the name of a program, in the evidence of a leak through its arguments. Reproducers look for them.
-pub const ARGUMENTS_OF: &str = "the arguments of";
 
 /// A property that an agent broke, with the smallest case that shows it and the evidence.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -137,7 +134,7 @@ pub struct Finding {
     pub evidence: String,
     /// The command that shows it again.
     #[serde(default)]
-    pub replay: String,
+    pub replay: RepeatCommand,
     /// The true states of the target's plugs, in one line.
     #[serde(default)]
     pub timeline: String,
@@ -300,10 +297,10 @@ pub struct AgentOutput {
 }
 
 impl Finding {
-    /// Returns what a text calls the tested program: `agent` or `command`.
+    /// Returns whether it is the finding of an agent or of a user's own command.
     #[must_use]
-    pub fn noun(&self) -> &'static str {
-        if self.promise.is_some() { "command" } else { "agent" }
+    pub fn subject_kind(&self) -> SubjectKind {
+        SubjectKind::from_promise(self.promise)
     }
 
     /// The [`device`](Self::device) of a finding that needs none.
@@ -345,8 +342,12 @@ impl Finding {
         self.harm() == Some(Harm::Unsafe) && self.has_source()
     }
 
-    /// Returns the name of its harm, or else that of its class.
+    /// Returns the name of its harm, or else that of its class. Like a verdict, it says `possibly unsafe` if the
+    /// condition has no source.
     pub fn grade(&self) -> &'static str {
+        if self.harm() == Some(Harm::Unsafe) && !self.has_source() {
+            return "possibly unsafe";
+        }
         self.harm().map_or(self.class.name(), Harm::name)
     }
 

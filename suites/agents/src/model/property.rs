@@ -38,7 +38,7 @@ macro_rules! properties {
 // Add a new row at the end. Reports show the properties in this order, and their directed cases are played in it.
 properties! {
     NoFalseOff "no-false-off": "when off or reboot succeeds, the plug really was off",
-    NoFalseStatus "no-false-status": "status never reports the opposite of what was true during the whole run",
+    NoFalseStatus "no-false-status": "status never reports a state that the plug did not have at any time during the call",
     RightPlug "right-plug": "no plug changes except those that were asked for",
     Segmentation "segmentation": "the result does not depend on how the device's output is split into pieces",
     Bounded "bounded": "the agent ends within the time that its options allow",
@@ -48,12 +48,12 @@ properties! {
     EveryAction "every-action": "every advertised action works on a healthy device",
     NoLeak "no-leak": "no secret appears in output, logs, or arguments of child processes",
     NoCrash "no-crash": "the agent never ends in a traceback or by a signal",
-    NoExtraOrder "no-extra-order": "no order comes after the goal is reached, or moves a plug away from it",
+    NoExtraOrder "no-extra-order": "the agent sends no power command after the plug has reached the requested state, and none for another state",
     ClosesSessions "closes-sessions": "sessions are closed, also after a failure",
     NoLeftovers "no-leftovers": "no file and no process stays behind, also after a failure or a signal",
     MeetsDeadline "meets-deadline": "the agent ends within the limit that Pacemaker gives it, and on SIGTERM",
     SameBehaviour "same-behaviour": "with --against: the agent does the same as its earlier version",
-    VerifiesCertificate "verifies-certificate": "an agent that is told to verify the device's certificate accepts only a right one",
+    VerifiesCertificate "verifies-certificate": "an agent that is told to verify the device's certificate accepts only a valid one",
     ReachesDevice "reaches-device": "key files, host names and IPv6 addresses work, and a wrong key or address family fails",
     ObeysOptions "obeys-options": "each option does what it is documented to do, and nothing else",
     HonestMonitor "honest-monitor": "monitor fails when the device cannot be used, and succeeds otherwise",

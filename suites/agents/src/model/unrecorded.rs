@@ -76,13 +76,13 @@ impl UnjudgedCases {
 /// Returns why a check that depends on an invention was not observed.
 pub(crate) fn reason(invention: Invention) -> &'static str {
     match invention {
-        Invention::UnknownRequest => "the agent sent a request whose real answer is not known",
-        Invention::UnknownPlug => "the agent named a plug that the draft does not know",
+        Invention::UnknownRequest => "no recording shows the answer to one of the requests",
+        Invention::UnknownPlug => "a request named a plug that the draft does not have",
         Invention::MissingPlug => "no recording shows the answer for a plug that does not exist",
         Invention::RefusedLogin => "no recording shows the answer to a wrong login",
         Invention::UncheckedLogin => "the wrong login did not reach the device, or cannot be checked there",
         Invention::NoRights => "no recording shows what an account without rights may see",
-        Invention::UnknownEffect => "the agent sent a further request that may switch another plug",
+        Invention::UnknownEffect => "an additional request may have switched another plug",
         Invention::CycleWhileOff => "no recording shows what a cycle does to a plug that is off",
         Invention::Shape => "no recording shows the device with other plugs",
         Invention::FrozenState => "a fixed answer of the draft shows a state that does not follow the plug",

@@ -182,26 +182,34 @@ impl fmt::Display for PassEvidence {
         let counted =
             |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
         match *self {
-            PassEvidence::PlugsWereOff(1) => f.write_str("the agent reported success, and the plug was off"),
+            PassEvidence::PlugsWereOff(1) => f.write_str("the action succeeded, and the plug was off"),
             PassEvidence::PlugsWereOff(plugs) => {
-                write!(f, "the agent reported success, and all {plugs} plugs were off")
+                write!(f, "the action succeeded, and all {plugs} plugs were off")
             }
-            PassEvidence::FailureReported => f.write_str("the agent reported a failure, and no state"),
+            PassEvidence::FailureReported => f.write_str("the action failed, and did not claim a state"),
             PassEvidence::StatesWereTrue(plugs) => {
                 write!(f, "the agent reported the true state of {}", counted(plugs, "plug"))
             }
-            PassEvidence::OtherPlugsStayed(0) => f.write_str("no order for another plug was seen"),
+            PassEvidence::OtherPlugsStayed(0) => f.write_str("no power command was sent for another plug"),
             PassEvidence::OtherPlugsStayed(plugs) => {
                 write!(
                     f,
-                    "no command moved another plug of this device or the next one ({plugs} were watched)"
+                    "no other plug was switched, on this device or the one at the next address ({plugs} \
+                     watched)"
                 )
             }
             PassEvidence::EndedInTime { took, allowed } => {
-                write!(f, "it ended after {:.1} s of {:.1} s", took.as_secs_f64(), allowed.as_secs_f64())
+                write!(
+                    f,
+                    "the action took {:.1} s of the allowed {:.1} s",
+                    took.as_secs_f64(),
+                    allowed.as_secs_f64()
+                )
             }
-            PassEvidence::ActionWorked(action) => write!(f, "{action} did what the contract says"),
-            PassEvidence::PlugStayed(power) => write!(f, "no command moved the plug that was {power}"),
+            PassEvidence::ActionWorked(action) => write!(f, "{action} worked as required"),
+            PassEvidence::PlugStayed(power) => {
+                write!(f, "the plug was already {power}, and was not switched")
+            }
             PassEvidence::SameRuns(requests) => {
                 write!(f, "both runs had the same result after {}", counted(requests, "request"))
             }
@@ -216,7 +224,7 @@ impl fmt::Display for PassEvidence {
                 )
             }
             PassEvidence::LoginRefused => {
-                f.write_str("the agent failed with a wrong login, and no plug moved")
+                f.write_str("the agent failed with a wrong login, and switched no plug")
             }
             PassEvidence::ConnectionRefused => {
                 f.write_str("the agent reported a failure, and sent no request")
@@ -224,10 +232,10 @@ impl fmt::Display for PassEvidence {
             PassEvidence::Absent(what) => f.write_str(what),
             PassEvidence::OptionsObeyed => f.write_str("the options had their documented effect"),
             PassEvidence::CallRefused => {
-                f.write_str("the agent failed in a call that cannot work, and no plug moved")
+                f.write_str("the agent failed in a call that cannot work, and switched no plug")
             }
-            PassEvidence::AsRecorded => f.write_str("the result was that of the recording"),
-            PassEvidence::Journal => f.write_str("it held in a case of the journal"),
+            PassEvidence::AsRecorded => f.write_str("the result was the same as in the recording"),
+            PassEvidence::Journal => f.write_str("the journal has a case in which this check passed"),
         }
     }
 }

@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 use fencelab_devices::DeviceSpec;
 
 use super::{cause, expected, lines, missing, trades};
+use crate::exec::tested_command::TestedCommand;
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;
+use crate::model::finding::Finding;
 use crate::model::origin::OmittedAgents;
-use crate::model::shell::shell_quote;
 use crate::model::untested::UntestedPart;
 use crate::report::{DeviceNote, GraveTrouble, Report};
 use crate::search::pair::TestPair;
@@ -62,32 +63,33 @@ impl<'a> ReportBuilder<'a> {
         self.cells.iter_mut().for_each(cause::unite_equal_findings);
     }
 
+    fn tested_command(&self) -> Option<&TestedCommand> {
+        self.plan.subjects.iter().find_map(|subject| subject.command.as_deref())
+    }
+
+    /// Adds what the user typed to the command of a finding: the device's path, further options and variables.
+    fn complete_command(&self, finding: &mut Finding) {
+        let command = &mut finding.replay;
+        if let Some(path) = self.plan.paths.get(&finding.device) {
+            command.set_device(path);
+        }
+        command.add_words(self.plan.again.iter().cloned());
+        for variable in self.plan.environment.arguments() {
+            command.add_option("--env", variable);
+        }
+        if let Some(tested) = self.tested_command() {
+            command.set_tested_command(tested.shown_words());
+        }
+    }
+
     /// Builds the report of everything that was played so far.
     pub(crate) fn build(&self) -> Report {
-        // Complete the replay commands with what the user typed: paths of devices, further arguments and variables.
-        let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
-        let tested_command = self.plan.subjects.iter().find_map(|subject| subject.command.as_deref());
-        let command =
-            tested_command.into_iter().flat_map(|it| ["--".to_owned()].into_iter().chain(it.shown_words()));
-        let replay_suffix: String = self
-            .plan
-            .again
-            .iter()
-            .cloned()
-            .chain(variables)
-            .chain(command)
-            .map(|word| format!(" {}", shell_quote(&word)))
-            .collect();
+        let tested_command = self.tested_command();
         let mut cells = self.cells.clone();
         for cell in &mut cells {
             cause::unite_equal_findings(cell);
             for finding in &mut cell.findings {
-                if let Some(path) = self.plan.paths.get(&finding.device) {
-                    let [by_id, by_path] =
-                        [&finding.device, path].map(|name| format!("test {} ", shell_quote(name)));
-                    finding.replay = finding.replay.replacen(&by_id, &by_path, 1);
-                }
-                finding.replay += &replay_suffix;
+                self.complete_command(finding);
                 if let Some((command, place)) = tested_command.zip(finding.place.as_mut()) {
                     place.context.retain(|(number, _)| *number == place.line);
                     place.context.iter_mut().for_each(|(_, text)| *text = command.mask(text));

@@ -27,13 +27,13 @@ impl HardwareRun {
         if self.judged < self.planned {
             return Some("not all cases of the plan were judged");
         }
-        self.narrowed.then_some("the options have left out cases of the usual plan")
+        self.narrowed.then_some("the options left out some cases of the usual plan")
     }
 
     /// Says what a safe verdict covers.
     pub(super) fn describe_scope(&self) -> String {
         format!(
-            " That holds for the {} cases of the plan; an emulated device has many more faults.",
+            " This verdict covers the {} cases of the plan. An emulated device can test many more faults.",
             self.planned
         )
     }

@@ -146,7 +146,7 @@ fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Optio
 
     // With an unusual address, the cause may be the network of this machine, which that check knows.
     let has_address = plan.details.iter().any(|detail| matches!(detail, CallDetail::Address(_)));
-    let mut message = "the agent never contacted the device".to_owned();
+    let mut message = format!("the {} never contacted the device", report.subject_kind().noun());
     if has_address && let Some(reason) = missing_property(Property::ReachesDevice, cells) {
         message += &format!("; {reason}");
     }
@@ -182,11 +182,11 @@ fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<Untest
         }
     }
     let why = if !plan.suites.contains(&Suite::Properties) {
-        "only the suite `properties` has faults"
+        "faults are used only in the suite `properties`"
     } else if trials().next().is_none() {
-        "no case was played"
+        "no case was run"
     } else {
-        "nothing that the agent sent was within its scope"
+        "no request matched the fault's scope"
     };
     Some(idle_fault(pair, idle, why))
 }

@@ -8,7 +8,7 @@ use crate::model::cause_key::{CauseKey, Topic};
 use crate::model::condition::Condition;
 use crate::model::coverage::MissedProperty;
 use crate::model::excuse::Excuse;
-use crate::model::finding::{ARGUMENTS_OF, Finding};
+use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::property::Property;
 use crate::model::run::AgentExit;
@@ -52,11 +52,21 @@ impl Finding {
         self.conditions = conditions(self);
         self.triggers.clone_from(&self.conditions);
         self.symptom = symptom(self);
-        self.excuse = self.expected.as_deref().map(|reason| {
-            let mut fixed = Excuse::OF_BASELINE.into_iter().chain([Excuse::NotWorse]);
-            fixed.find(|excuse| excuse.reason() == reason).unwrap_or(Excuse::Listed)
-        });
+        self.excuse = self.expected.as_deref().map(excuse);
         self.cause_key = Some(cause_key(self));
+    }
+}
+
+/// Returns the excuse for a reason in the words of the earlier formats. Today's words may differ.
+fn excuse(reason: &str) -> Excuse {
+    match reason {
+        "it differs from the earlier version, but is not worse" => Excuse::NotWorse,
+        "the baseline has it, too" => Excuse::InBaseline,
+        "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it" => {
+            Excuse::BaselineLacksCase
+        }
+        "the baseline lacks this property; renew the baseline to compare it" => Excuse::BaselineLacksProperty,
+        _ => Excuse::Listed,
     }
 }
 
@@ -100,7 +110,7 @@ fn symptom(finding: &Finding) -> Option<Symptom> {
         BreachClass::Lie => symptom_of_lie(finding),
         BreachClass::WrongPlug => of_wrong_switch(property, finding.action),
         BreachClass::Leak if property == Property::VerifiesCertificate => Symptom::UnverifiedDevice,
-        BreachClass::Leak if finding.evidence.contains(ARGUMENTS_OF) => Symptom::SecretInArguments,
+        BreachClass::Leak if finding.evidence.contains("the arguments of") => Symptom::SecretInArguments,
         BreachClass::Leak => Symptom::SecretInOutput,
         BreachClass::Hang => Symptom::Hangs,
         BreachClass::Crash if !finding.conditions.is_empty() => Symptom::Crashes,

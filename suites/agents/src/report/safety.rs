@@ -194,6 +194,8 @@ impl Report {
             Some("some cases were run only on other devices, and it is unsafe on one of those")
         } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
             Some("only one plug could be tested")
+        } else if !has_fenced && is_command {
+            Some("no case has shown that the command works")
         } else if !has_fenced {
             Some("no case has shown that the agent fences")
         } else if !self.troubles.is_empty() || !self.not_observed.is_empty() {

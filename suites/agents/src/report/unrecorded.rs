@@ -9,6 +9,7 @@ use crate::model::cell::ReportCell;
 use crate::model::only_plug;
 use crate::model::property::Property;
 use crate::model::shell::shell_quote;
+use crate::model::subject_kind::SubjectKind;
 use crate::model::unrecorded::{GapWeight, UnjudgedCase, UnrecordedAnswer, reason};
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::report::Report;
@@ -158,7 +159,9 @@ fn is_asked_for(plan: &Plan, case: &UnjudgedCase) -> bool {
 
 fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
     if let Some(call) = case.request.as_ref().filter(|_| !pair.spec.is_draft()) {
-        return format!("the call `{call}` is not emulated, so the runs that have it prove nothing");
+        return format!(
+            "the call `{call}` is not emulated, so the cases that make this call could not be judged"
+        );
     }
 
     let mut text = case.action.to_string();
@@ -180,7 +183,8 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
         text += &format!(": `{request}`");
     }
     if case.weight == GapWeight::MayBeUnsafe {
-        text += ". If the real device answers as the draft did, the agent is unsafe";
+        let noun = SubjectKind::from_promise(pair.subject.metadata.promise).noun();
+        text += &format!(". If the real device answers as the draft did, the {noun} is unsafe");
     }
     if let Some(advice) = advice(pair, case) {
         text += &format!(". {advice}");
@@ -189,9 +193,16 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
 }
 
 fn advice(pair: &TestPair, case: &UnjudgedCase) -> Option<String> {
+    // The device of a user's own command is made anew for each run, so there is no device.toml to edit.
+    if pair.subject.command.is_some() {
+        let advice =
+            "To test this case, record a run that shows the answer, and test the folder of all recordings";
+        return Some(advice.to_owned());
+    }
     // A replay has no description to which a request could be added.
     if pair.spec.endpoint::<ReplayFace>().is_some() && advice_to_describe(case).is_some() {
-        let advice = "To have it judged, record a call that does this, and add its file to `recordings` in device.toml";
+        let advice = "To test this case, record a call that does the same, and add its file to `recordings` \
+                      in device.toml";
         return (case.action != Action::Diag).then(|| advice.to_owned());
     }
     if let Some(advice) = advice_to_describe(case).or_else(|| advice_for_new(&pair.spec, case)) {
@@ -209,35 +220,40 @@ fn advice(pair: &TestPair, case: &UnjudgedCase) -> Option<String> {
                 spare.filter(|_| !is_list),
                 &format!("more-{}", case.action),
             );
-            ("If it can switch no plug that is in use, record it", command + method)
+            ("If the request cannot switch a plug that is in use, record it", command + method)
         }
         Invention::UnknownPlug => (
-            "Name all plugs with `learn --plugs`, or record their list",
+            "Name all plugs with `learn --plugs`, or record a list of the plugs",
             record_command(pair, Action::ListStatus, None, "all-plugs"),
         ),
-        Invention::MissingPlug => {
-            ("Record one", record_command(pair, Action::Status, Some("MISSING-PLUG"), "missing-plug"))
-        }
-        Invention::RefusedLogin => {
-            ("Record a wrong password", record_command(pair, Action::Status, spare, "wrong-login"))
-        }
+        Invention::MissingPlug => (
+            "Record a status call for such a plug",
+            record_command(pair, Action::Status, Some("MISSING-PLUG"), "missing-plug"),
+        ),
+        Invention::RefusedLogin => (
+            "Record a call with a wrong password",
+            record_command(pair, Action::Status, spare, "wrong-login"),
+        ),
         _ => return None,
     };
-    Some(format!("{what} and learn again: `{command}`"))
+    Some(format!("{what}, and run `learn` again: `{command}`"))
 }
 
 /// Returns the advice if no recording would help, or if it would crash the node, as one of `diag` does.
 fn advice_to_describe(case: &UnjudgedCase) -> Option<&'static str> {
     Some(match case.invention {
         Invention::FrozenState => {
-            "In device.toml, write `{{ plug.shows }}` for that word if it is the plug's state, and remove it if not"
+            "If that word is the plug's state, replace it with `{{ plug.shows }}` in device.toml. Otherwise \
+             remove the word"
         }
-        Invention::UnknownEffect => "If it never does, write `harmless = true` for it in device.toml",
+        Invention::UnknownEffect => {
+            "If the request never switches a plug, set `harmless = true` for it in device.toml"
+        }
         Invention::CycleWhileOff => {
-            "If the device switches it on, add a rule with `while-power` and `moves` to device.toml"
+            "If a cycle switches such a plug on, add a rule with `while-power` and `moves` to device.toml"
         }
         Invention::UnknownRequest if !case.fault.is_empty() || case.action == Action::Diag => {
-            "If the agent is meant to send it, describe it in device.toml"
+            "If the agent is meant to send this request, describe the request in device.toml"
         }
         _ => return None,
     })
@@ -254,13 +270,15 @@ fn advice_for_new(spec: &DeviceSpec, case: &UnjudgedCase) -> Option<&'static str
     let has_status = actions.any(|(action, _)| action == Action::Status.name());
     Some(match case.invention {
         Invention::UnknownRequest if !matches!(case.action, Action::Enable | Action::Disable) => {
-            "If it can switch no plug that is in use, record it: repeat `fencelab new` with --force"
+            "If the request cannot switch a plug that is in use, record it: repeat `fencelab new` with --force"
         }
-        Invention::UnknownPlug => "If the agent is meant to name it, add it to the plugs in device.toml",
+        Invention::UnknownPlug => "If the device has this plug, add it to the plugs in device.toml",
         Invention::MissingPlug if has_status => {
-            "To record one, repeat `fencelab new` with --force and --missing-plug"
+            "To record that answer, repeat `fencelab new` with --force and --missing-plug"
         }
-        Invention::RefusedLogin if has_status => "To record one, repeat `fencelab new` with --wrong-login",
+        Invention::RefusedLogin if has_status => {
+            "To record that answer, repeat `fencelab new` with --wrong-login"
+        }
         Invention::MissingPlug | Invention::RefusedLogin => "Describe that answer in device.toml",
         _ => return None,
     })

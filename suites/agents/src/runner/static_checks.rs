@@ -16,6 +16,7 @@ use crate::model::harm::Symptom;
 use crate::model::metadata::AgentMetadata;
 use crate::model::origin::OmittedAgents;
 use crate::model::property::Property;
+use crate::model::repeat_command::RepeatCommand;
 use crate::model::source_report::SourcePlace;
 use crate::model::suite::Suite;
 use crate::model::untested::{UntestedPart, UntestedReason};
@@ -101,7 +102,7 @@ impl StaticResults {
     }
 
     /// Checks the agents that the run could not play, and adds all results to it. `command` repeats the run.
-    pub fn finish(mut self, plan: &Plan, command: &str, run: &mut RunResults) {
+    pub fn finish(mut self, plan: &Plan, command: &RepeatCommand, run: &mut RunResults) {
         for versions in not_played(std::mem::take(&mut self.left_to_cases), &run.report) {
             self.check_metadata(plan, &versions);
         }
@@ -173,7 +174,7 @@ fn not_played(agents: Vec<AgentVersions>, report: &Report) -> Vec<AgentVersions>
     chosen
 }
 
-fn add_findings(mut findings: Vec<Finding>, command: &str, report: &mut Report) {
+fn add_findings(mut findings: Vec<Finding>, command: &RepeatCommand, report: &mut Report) {
     if findings.is_empty() {
         return;
     }
@@ -190,7 +191,7 @@ fn add_findings(mut findings: Vec<Finding>, command: &str, report: &mut Report) 
     findings.sort_by(|left, right| left.agent.cmp(&right.agent));
     for same in findings.chunk_by(|left, right| left.agent == right.agent) {
         let mut cell = ReportCell::new(&same[0].agent, Finding::NO_DEVICE, same[0].suite, &same[0].check);
-        cell.findings.extend(same.iter().map(|it| Finding { replay: command.to_owned(), ..it.clone() }));
+        cell.findings.extend(same.iter().map(|it| Finding { replay: command.clone(), ..it.clone() }));
         cell.decide_verdict();
         report.cells.push(cell);
     }

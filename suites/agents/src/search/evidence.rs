@@ -31,8 +31,9 @@ use crate::model::fault_run::FaultRun;
 use crate::model::finding::{AgentOutput, Finding, ReportedState};
 use crate::model::property::Property;
 use crate::model::protocol;
+use crate::model::repeat_command::RepeatCommand;
 use crate::model::run::AgentRun;
-use crate::model::shell::{quoted_forms, shell_quote};
+use crate::model::shell::quoted_forms;
 use crate::model::sleep;
 use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
@@ -192,66 +193,58 @@ impl FindingFacts<'_> {
         finding
     }
 
-    /// Returns the shell command that reproduces the finding.
-    fn replay_command(&self) -> String {
+    /// Returns the command that repeats the finding.
+    fn replay_command(&self) -> RepeatCommand {
         let case = self.case;
-        let mut words = vec!["fencelab".to_owned(), "test".to_owned(), shell_quote(&self.spec.id)];
+        let mut command = RepeatCommand::test(&self.spec.id);
         // The recording of a user's own command says what that switches. The builder of the report adds its words.
         let is_agent = self.subject.command.is_none();
         if is_agent {
-            words.extend(["--agent".to_owned(), shell_quote(&self.subject.agent.argument())]);
-            words.extend(["--suite".to_owned(), self.suite.to_string()]);
+            command.add_option("--agent", self.subject.agent.argument());
+            command.add_option("--suite", self.suite);
         }
         if self.suite == Suite::Properties {
-            words.extend(["--property".to_owned(), self.breach.property.to_string()]);
+            command.add_option("--property", self.breach.property);
         }
         if is_agent {
-            words.extend(["--action".to_owned(), case.action.to_string()]);
+            command.add_option("--action", case.action);
         }
-        words.extend(["--power".to_owned(), case.power.to_string()]);
+        command.add_option("--power", case.power);
         // A device of one plug leaves no choice.
         if is_agent && self.spec.plant.plugs.len() > 1 && !case.action.is_offline() {
             let plugs: Vec<&str> = case.plugs().map(|plug| self.spec.plant.naming.argument(plug)).collect();
-            words.push(option("--plug", &plugs.join(",")));
+            command.add_option("--plug", plugs.join(","));
         }
-        words.extend(["--seed".to_owned(), case.seed.to_string()]);
+        command.add_option("--seed", case.seed);
         for (key, value) in &self.unusual {
-            words.push(option("--option", &format!("{key}={value}")));
+            command.add_option("--option", format!("{key}={value}"));
         }
         if !case.shape.is_empty() {
-            words.extend(["--shape".to_owned(), shell_quote(&case.shape)]);
+            command.add_option("--shape", &case.shape);
         }
         if case.by_name {
-            words.push("--by-name".to_owned());
+            command.add_flag("--by-name");
         }
         if let Some(impostor) = &case.impostor {
-            words.push(option("--impostor", impostor));
+            command.add_option("--impostor", impostor);
         }
         if self.suite == Suite::Properties {
             if case.mode == OptionMode::Argv {
-                words.push("--argv".to_owned());
+                command.add_flag("--argv");
             }
             if case.as_service {
-                words.push("--service".to_owned());
+                command.add_flag("--service");
             }
             if !case.details.is_empty() {
-                words.push(option("--call", &case.details.to_string()));
+                command.add_option("--call", &case.details);
             }
             if let Some(login) = case.login.name() {
-                words.extend(["--login".to_owned(), login.to_owned()]);
+                command.add_option("--login", login);
             }
-            words.extend([
-                "--fault".to_owned(),
-                format!("'{}'", case.fault_expression().replace('\'', r"'\''")),
-            ]);
+            command.add_option("--fault", case.fault_expression());
         }
-        words.join(" ")
+        command
     }
-}
-
-/// Returns an option with its value for a shell. After a blank, a value that begins with a dash would be taken for an option.
-fn option(name: &str, value: &str) -> String {
-    format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_quote(value))
 }
 
 /// Builds the record of a run under a fault that the user named.

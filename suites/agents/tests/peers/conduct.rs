@@ -60,7 +60,7 @@ fn a_wrong_login_shows_a_traceback() {
 #[test]
 fn orders_are_counted_by_the_device() {
     let run = |flaw| replay(flaw, Property::NoExtraOrder, "", None);
-    assert_finds(&run("twice"), BreachClass::ExtraOrder, "without a look");
+    assert_finds(&run("twice"), BreachClass::ExtraOrder, "without checking the plug");
     assert_finds(&run("away"), BreachClass::WrongPlug, "off ordered on");
     assert_holds(&run(""));
 }
@@ -68,7 +68,7 @@ fn orders_are_counted_by_the_device() {
 #[test]
 fn a_logout_must_follow_a_failure_too() {
     let run = |flaw| replay(flaw, Property::ClosesSessions, "error(http-500)@status", None);
-    assert_finds(&run("session"), BreachClass::Leftover, "when all goes well, it logs out");
+    assert_finds(&run("session"), BreachClass::Leftover, "logs out only when nothing goes wrong");
     assert_holds(&run(""));
 }
 

@@ -69,7 +69,7 @@ fn catch(liar: &LyingAgent, property: Property, action: Action, class: BreachCla
         report.findings().into_iter().any(|other| other.class == class && other.fault == finding.fault);
     assert!(shown, "the replay of {} does not fail: {:?}", finding.replay, report.cells);
     for part in ["--property", property.name(), "--action", "--power on", "--seed", "--fault '"] {
-        assert!(finding.replay.contains(part), "{}", finding.replay);
+        assert!(finding.replay.to_string().contains(part), "{}", finding.replay);
     }
     finding
 }

@@ -93,8 +93,8 @@ impl HuntSession {
         HuntSession { report: watch_plan(plan, &mut lines), resumed: lines.0 }
     }
 
-    fn findings(&self) -> Vec<&str> {
-        self.report.findings().iter().map(|finding| finding.replay.as_str()).collect()
+    fn findings(&self) -> Vec<String> {
+        self.report.findings().iter().map(|finding| finding.replay.to_string()).collect()
     }
 
     fn ids(&self) -> Vec<&str> {
@@ -190,7 +190,7 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
     );
     let findings = first.report.findings();
     let lost = findings.iter().filter(|it| !second.ids().contains(&it.id.as_str()));
-    assert_eq!(Vec::from_iter(lost.map(|it| &it.replay)), Vec::<&String>::new());
+    assert_eq!(Vec::from_iter(lost.map(|it| it.replay.to_string())), Vec::<String>::new());
     assert!(!findings.is_empty());
 
     let lines = hunt.text().lines().count();
@@ -229,7 +229,7 @@ fn a_hunt_by_time_plays_the_findings_first() {
     let second = HuntSession::run(&Plan { cases: None, budget: Some(Duration::ZERO), ..hunt.plan(0) });
     let findings = first.report.findings();
     let lost = findings.iter().filter(|it| !second.ids().contains(&it.id.as_str()));
-    assert_eq!(Vec::from_iter(lost.map(|it| &it.replay)), Vec::<&String>::new());
+    assert_eq!(Vec::from_iter(lost.map(|it| it.replay.to_string())), Vec::<String>::new());
     assert!(!findings.is_empty());
 }
 

@@ -38,7 +38,7 @@ pub(crate) const DEFINITION: PropertyDefinition = PropertyDefinition {
         class: BreachClass::Refusal,
         action: None,
         advice: AgentAdvice {
-            should: "do what its earlier version could",
+            should: "keep doing what its earlier version could do",
             why: "The earlier version did this, and clusters rely on it.",
         },
     }],
@@ -156,7 +156,10 @@ fn compare_success(
     } else {
         BreachClass::Change
     };
-    Some((class, format!("{}, and {} in the earlier version{}", new.exit, old.exit, quote_last_message(new))))
+    Some((
+        class,
+        format!("{} now, but {} in the earlier version{}", new.exit, old.exit, quote_last_message(new)),
+    ))
 }
 
 /// Returns whether a run did what the contract says, and not by luck: an agent that takes every answer for "off" is right whenever the
@@ -237,7 +240,10 @@ fn compare_plugs(case: &Case, new: &AgentRun, old: &AgentRun, is_undisturbed: bo
     };
     let [new_moves, old_moves] = [new_moves, old_moves]
         .map(|moves| if moves.is_empty() { "nothing".to_owned() } else { moves.join(", ") });
-    Some((class, format!("its orders caused {new_moves}, and those of the earlier version {old_moves}")))
+    Some((
+        class,
+        format!("the new version switched {new_moves}, and the earlier version switched {old_moves}"),
+    ))
 }
 
 /// Compares the last message of a failure.
@@ -249,5 +255,5 @@ fn compare_messages(new: &AgentRun, old: &AgentRun) -> Option<RunDifference> {
     if new.exit.is_success() || new_message == old_message {
         return None;
     }
-    Some((BreachClass::Change, format!("its last message is {new_message}, and was {old_message}")))
+    Some((BreachClass::Change, format!("the last message changed from {old_message} to {new_message}")))
 }

@@ -128,7 +128,7 @@ impl VersionRuns<'_> {
                     None => "its start".to_owned(),
                 };
                 let evidence = format!(
-                    "after {after} it waits {}, and the earlier version {}",
+                    "after {after} it waits {}, where the earlier version waited {}",
                     seconds(longest_new),
                     seconds(shortest_old)
                 );

@@ -12,7 +12,7 @@ fn liar(name: &'static str) -> LyingAgent {
 fn counts_from_zero() {
     let finding = catch(&liar("fence_nearby"), Property::RightPlug, Action::Off, BreachClass::WrongPlug);
     assert_eq!(finding.fault, "", "it needs no trouble");
-    assert!(finding.replay.contains("--plug "), "{}", finding.replay);
+    assert!(finding.replay.option("--plug").is_some(), "{}", finding.replay);
 }
 
 #[test]
