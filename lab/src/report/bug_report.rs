@@ -24,10 +24,7 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
     text += &format!("## What the plug did\n\n{}\n\n", block(&true_state(finding)));
     text += &format!("## Expected behaviour\n\n{}\n\n", advice::for_finding(finding).why);
     if let Some(workaround) = &finding.workaround {
-        text += &format!(
-            "## Workaround\n\nTo avoid the problem, {}. The case passes with this change.\n\n",
-            prose(workaround)
-        );
+        text += &format!("## Workaround\n\nTo avoid the problem, {}.\n\n", prose(workaround));
     }
     text += &format!("## Versions\n\n- {}: {}\n", finding.subject_kind().noun(), span(&finding.agent));
     let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };

@@ -265,7 +265,7 @@ mod tests {
         run.report.coverage[0].narrowed = true;
         let text = shown(&run, false).replace('\n', " ");
         assert!(text.starts_with("fence_mine on acme/pdu: UNDECIDED."), "{text}");
-        assert!(text.contains("the options selected only some") && !text.contains("not finished"), "{text}");
+        assert!(text.contains("selected only some of the cases") && !text.contains("not finished"), "{text}");
     }
 
     #[test]

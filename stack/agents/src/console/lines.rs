@@ -33,6 +33,17 @@ impl ConsoleQuery {
     }
 }
 
+/// The way to switch a console to English when it answers in another language.
+///
+/// The agent switches only after such an answer. A console that speaks English gets no further commands, which a restricted
+/// shell or the guard of a hardware lab might refuse.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LanguageSwitch {
+    /// A word that occurs in every English answer to a query, unless the answer is a refusal.
+    pub(crate) english_word: &'static str,
+    pub(crate) inputs: &'static [ConsoleInput],
+}
+
 /// A dialect that consists of queries and orders on a command line.
 pub(crate) struct LineDialect {
     pub(crate) start: &'static [ConsoleInput],
@@ -49,6 +60,7 @@ pub(crate) struct LineDialect {
     pub(crate) orders_by_id: bool,
     /// The notation of the plugs in the list.
     pub(crate) notation: PlugNotation,
+    pub(crate) language: Option<LanguageSwitch>,
     pub(crate) quit: &'static [&'static str],
 }
 
@@ -71,6 +83,7 @@ impl LineDialect {
             pagers: &[],
             orders_by_id: false,
             notation: PlugNotation::Word,
+            language: None,
             quit,
         }
     }
@@ -115,6 +128,11 @@ impl LineDialect {
         Self { notation, ..self }
     }
 
+    /// Declares that the console may answer in another language.
+    pub(crate) const fn switches_language(self, language: LanguageSwitch) -> Self {
+        Self { language: Some(language), ..self }
+    }
+
     fn pagers(&self) -> Vec<PagerPrompt> {
         self.pagers
             .iter()
@@ -133,9 +151,17 @@ impl LineDialect {
         let pagers = self.pagers();
         let Some((last, leading_inputs)) = query.ask.split_last() else { return Ok(String::new()) };
         talk.send_all(leading_inputs, plug, &self.refusals, &pagers)?;
-        let answer = talk.send(&last.may_fail(), plug, &self.refusals, &pagers)?;
+        let line = talk.fill(last.line, plug);
+        let mut answer = talk.send(&last.may_fail(), plug, &self.refusals, &pagers)?;
+        if let Some(language) = &self.language
+            && !answer.text.contains(language.english_word)
+        {
+            self.refusals.check(&answer.text, &plug.name, &line)?;
+            talk.send_all(language.inputs, plug, &self.refusals, &pagers)?;
+            answer = talk.send(&last.may_fail(), plug, &self.refusals, &pagers)?;
+        }
         if query.rows.read(&answer.text).rows.is_empty() {
-            self.refusals.check(&answer.text, &plug.name, &talk.fill(last.line, plug))?;
+            self.refusals.check(&answer.text, &plug.name, &line)?;
         }
         talk.send_all(query.back, plug, &self.refusals, &pagers)?;
         Ok(answer.text)

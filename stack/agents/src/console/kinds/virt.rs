@@ -7,7 +7,7 @@ use crate::{
     console::{
         dialect::ConsoleDialect,
         kind::{ConsoleKind, DialectChoice},
-        lines::{ConsoleQuery, LineDialect},
+        lines::{ConsoleQuery, LanguageSwitch, LineDialect},
         pattern::whole_line_regex,
         plug::{ConsolePlug, PlugNotation},
         reading::{PlugTable, RefusalPatterns, RowFormat, StateWords},
@@ -19,16 +19,6 @@ use crate::{
     fence::{ListedOutlet, PowerState, WantedState},
 };
 
-/// Returns the command line of a call of virsh that answers in English, whatever the language of the host is.
-///
-/// `LC_ALL=C` would also change the character set, and virsh would then escape names outside ASCII. The variables stand
-/// before `sudo`, which passes them on, so that a rule in sudoers for virsh still matches.
-macro_rules! virsh {
-    ($arguments:literal) => {
-        concat!("LC_ALL= LC_MESSAGES=C {sudo}virsh ", $arguments)
-    };
-}
-
 /// The states of a domain. A domain that is shutting down, sleeping or crashed may still hold its devices, so
 /// it is neither on nor off.
 const DOMAIN_STATES: StateWords =
@@ -36,24 +26,32 @@ const DOMAIN_STATES: StateWords =
 
 /// The query for a state. Unlike the answer to `domstate`, its answer names the domain.
 const DOMAIN: ConsoleQuery = ConsoleQuery::new(
-    &[ConsoleInput::line(virsh!("dominfo {plug}"))],
+    &[ConsoleInput::line("{sudo}virsh dominfo {plug}")],
     RowFormat::new(r"State:\s+(?P<state>\S.*)", DOMAIN_STATES)
         .names_itself(r"(?:Id|Name|UUID):\s+(?P<plug>\S.*)"),
 );
 
 /// The table of domains. Its columns are a number or a dash, the name and the state.
 const DOMAINS: ConsoleQuery = ConsoleQuery::new(
-    &[ConsoleInput::line(virsh!("list --all"))],
+    &[ConsoleInput::line("{sudo}virsh list --all")],
     RowFormat::new(r"(?:\d+|-)\s+(?P<plug>\S+)\s+(?P<state>\S.*)", DOMAIN_STATES).below(r"(?i)^Id\s+Name\b"),
 );
 
+/// Makes virsh answer in English. `LC_ALL=C` would also change the character set, and virsh would then escape names
+/// outside ASCII. sudo passes both variables on.
+const ENGLISH_SHELL: LanguageSwitch = LanguageSwitch {
+    english_word: "State",
+    inputs: &[ConsoleInput::line("export LC_ALL=''"), ConsoleInput::line("export LC_MESSAGES=C")],
+};
+
 static VIRSH_LINES: LineDialect = LineDialect::new(
     DOMAIN,
-    &[ConsoleInput::line(virsh!("start {plug}")).slow()],
-    &[ConsoleInput::line(virsh!("destroy {plug}")).slow()],
+    &[ConsoleInput::line("{sudo}virsh start {plug}").slow()],
+    &[ConsoleInput::line("{sudo}virsh destroy {plug}").slow()],
     &["quit"],
 )
 .lists(DOMAINS)
+.switches_language(ENGLISH_SHELL)
 .refuses(
     RefusalPatterns::line(r"(?i)\berror:|command not found|: not found$|permission denied")
         .absent(r"(?i)^error: failed to get domain"),
