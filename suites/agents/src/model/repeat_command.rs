@@ -196,6 +196,16 @@ mod tests {
     }
 
     #[test]
+    fn a_value_with_a_dash_is_joined_to_its_option() {
+        let mut command = RepeatCommand::test("a/b");
+
+        command.add_option("--plug", "3");
+        command.add_option("--plug", "-a");
+
+        assert_eq!(command.to_string(), "fencelab test a/b --plug 3 --plug=-a");
+    }
+
+    #[test]
     fn only_the_named_part_changes() {
         let mut command =
             parse("fencelab test fence_x --agent fence_x --option 'x=test fence_x --agent fence_x'");

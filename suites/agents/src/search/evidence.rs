@@ -390,11 +390,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_with_a_dash_is_joined_to_its_option() {
-        assert_eq!([option("--plug", "3"), option("--plug", "-a")], ["--plug 3", "--plug=-a"]);
-    }
-
-    #[test]
     fn classes_of_faults() {
         let faults = Fault::parse_all("flap(2s) + drop@status + drop@session").unwrap();
         assert_eq!(fault_class(&faults), "drop+flap");
