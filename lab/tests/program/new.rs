@@ -2,9 +2,12 @@
 
 mod calls;
 mod harmless;
+mod proofs;
 mod replays;
+mod restoring;
 mod second_plug;
 mod shared;
+mod unusual_agents;
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -238,75 +241,6 @@ fn a_false_off_on_the_real_device_is_a_finding() {
 }
 
 #[test]
-fn the_plug_is_restored_after_a_failure() {
-    let site = Site::new();
-
-    let run = site.run_misbehaving("AFTER", "off", "echo sorry $password; exit 1");
-
-    run.assert_exit(Exit::Command).assert_prints("sorry").assert_never_prints(PASSWORD);
-    assert_eq!(site.switched(), "3 off, 3 on");
-}
-
-#[test]
-fn the_plug_is_restored_after_a_signal_to_the_whole_group() {
-    for signal in ["INT", "TERM"] {
-        let site = Site::new();
-
-        let run = site.run_misbehaving("BEFORE", "off", &format!("kill -{signal} -- -$NEW"));
-
-        run.assert_exit(Exit::Untested).assert_prints("Restored: plug 3 is on.");
-        assert_eq!(site.switched(), "3 off, 3 on");
-    }
-}
-
-#[test]
-fn the_learner_ends_with_the_command() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
-
-    // The learner waits for the end of a recording, and `cat` for the end of the learner.
-    let script = format!(
-        "mkfifo output my/web/endless.jsonl
-         \"$0\" new --device 127.0.0.1:{} {AGREED} -- ./fence_web {USUAL} >output 2>&1 &
-         exec 3<output 4>my/web/endless.jsonl
-         kill -KILL $!
-         cat <&3",
-        site.port
-    );
-    let run = site.fixture.run_command(&mut site.fixture.shell(&script));
-
-    run.assert_success().assert_prints("Learning the draft:");
-}
-
-#[test]
-fn a_second_signal_ends_a_hanging_agent_and_the_plug_is_restored() {
-    let site = Site::new();
-
-    let run = site.run_misbehaving("AFTER", "off", "kill -INT $NEW; kill -TERM $NEW; tail -f /dev/null");
-
-    run.assert_exit(Exit::Untested);
-    assert_eq!(site.switched(), "3 off, 3 on");
-}
-
-#[test]
-fn a_plug_that_cannot_be_restored_is_reported_loudly() {
-    let run = Site::new().run_misbehaving("BEFORE", "on", "exit 0");
-
-    run.assert_exit(Exit::Refused).assert_prints("NOT RESTORED: plug 3 was on.");
-}
-
-#[test]
-fn the_next_call_restores_the_plug_of_a_killed_one() {
-    let site = Site::new();
-    site.run_misbehaving("AFTER", "off", "kill -KILL $NEW; exit");
-    assert_eq!(site.switched(), "3 off");
-
-    site.run(AGREED).assert_success().assert_prints("SWITCH plug 3 back on");
-
-    assert!(site.switched().ends_with("3 on"));
-}
-
-#[test]
 fn a_refused_login_is_tried_once() {
     let site = Site::new();
 
@@ -372,48 +306,6 @@ fn a_plug_stays_on_if_nothing_could_confirm_that_it_is_restored() {
 }
 
 #[test]
-fn a_new_request_is_to_be_recorded_by_the_same_command() {
-    let site = shared::PLAIN.copy();
-    site.fixture.write_program("fence_web", &AGENT.replace("switch() {", "switch() { (ask GET /version)"));
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Untested).assert_prints("repeat `fencelab new` with --force");
-    run.assert_prints("not observed: fence_web on my/web: ");
-}
-
-#[test]
-fn a_draft_that_differs_from_its_recording_is_blamed_and_not_the_agent() {
-    let site = shared::PLAIN.copy();
-    site.fixture.edit("my/web/device.toml", "off = \"OFF\"", "off = \"DARK\"");
-
-    let run = site.fixture.run_with_report(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Untested).assert_prints("the draft is at fault");
-    assert!(run.findings().is_empty());
-}
-
-#[test]
-fn a_list_that_follows_only_the_recorded_plug_is_the_fault_of_the_draft() {
-    let site = shared::PLAIN.copy();
-    site.fixture.edit("my/web/device.toml", "p.shows", "p.shows if p.id == '3' else 'ON'");
-
-    let run = site.fixture.run("test ./fence_web my/web --suite conformance --action list-status");
-
-    run.assert_exit(Exit::Untested).assert_prints("with several plugs switched");
-}
-
-#[test]
-fn an_agent_that_has_changed_is_blamed_and_not_the_draft() {
-    let site = shared::PLAIN.copy();
-    site.fixture.write_program("fence_web", &AGENT.replace("put \"$plug\" \"$1\"", "return 0"));
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Findings).assert_never_prints("the draft is at fault");
-}
-
-#[test]
 fn a_byte_order_mark_does_not_hide_the_first_option() {
     let run = Site::new().run_agent(AGREED, "<<END\n\u{feff}plug=5\r\n# spare\r\npassword=x\r\nEND");
 
@@ -444,86 +336,6 @@ fn the_plug_may_be_in_a_standard_option_with_another_meaning() {
     run.assert_prints("my/web is ready").assert_never_prints("the draft is at fault");
 }
 
-/// A Linux-HA plugin that fails to describe itself.
-const MUTE_PLUGIN: &str = "#!/bin/sh\ncase $1 in gethosts | getconfignames | getinfo-xml) exit 1 ;; esac\n";
-
-#[test]
-fn a_plugin_that_is_set_up_for_another_node_is_refused() {
-    let site = Site::new();
-    site.fixture.write_program("fence_web", MUTE_PLUGIN);
-
-    let run = site.run_agent(AGREED, "<<END\nservername=5\npassword=x\nplug=3\nEND");
-
-    run.assert_exit(Exit::Usage).assert_prints("not in the plugin's `servername`");
-}
-
-#[test]
-fn the_status_of_a_plugin_is_never_taken_for_a_state() {
-    let site = Site::new();
-    site.fixture.write_program("fence_web", MUTE_PLUGIN);
-
-    let run = site.run_agent(AGREED, "<<END\nhostlist=2,3\npassword=x\nplug=3\nEND");
-
-    run.assert_exit(Exit::Refused).assert_prints("cannot read a state");
-}
-
-#[test]
-fn a_plug_is_not_restored_on_the_device_behind_another_port() {
-    let (mut site, other) = (Site::new(), Site::new());
-    site.run_misbehaving("AFTER", "off", "kill -KILL $NEW; exit");
-    site.port = other.port.clone();
-
-    site.run(AGREED).assert_exit(Exit::Refused).assert_prints("repeat that call");
-
-    assert!(other.get("requests").is_empty());
-}
-
-/// Returns a site whose draft shows a word for off that the agent does not know.
-fn with_wrong_draft() -> Site {
-    let site = shared::WITH_LIBRARY.copy();
-    site.fixture.edit("my/web/device.toml", "off = \"OFF\"", "off = \"DARK\"");
-    site
-}
-
-#[test]
-fn a_draft_is_proved_with_further_options_too() {
-    let site = with_wrong_draft();
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST} --option username=lab"));
-
-    run.assert_exit(Exit::Untested).assert_prints("the draft is at fault");
-}
-
-#[test]
-fn an_agent_whose_library_has_changed_does_not_prove_the_draft() {
-    let site = with_wrong_draft();
-    site.fixture.write("library.sh", "# two\n");
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Findings).assert_never_prints("the draft is at fault");
-}
-
-#[test]
-fn a_draft_with_an_unreadable_recording_judges_nothing() {
-    let site = shared::PLAIN.copy();
-    site.fixture.write("my/web/plug-3-2-off.jsonl", "<<<<<<< HEAD\n");
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Input).assert_prints("plug-3-2-off.jsonl");
-}
-
-#[test]
-fn a_draft_without_its_recordings_judges_nothing() {
-    let site = shared::PLAIN.copy();
-    site.fixture.edit("my/web/device.toml", "\nevidence =", "\n# evidence =");
-
-    let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
-
-    run.assert_exit(Exit::Untested).assert_prints("cannot be proved");
-}
-
 #[test]
 fn a_hashed_login_reaches_no_file() {
     let site = Site::new();
@@ -533,131 +345,4 @@ fn a_hashed_login_reaches_no_file() {
     site.run(&format!("{AGREED} --suite regression")).assert_success();
 
     assert_eq!(site.fixture.run_command(&mut site.fixture.shell("grep -rl c0ffee my")).stdout(), "");
-}
-
-/// Returns a site whose agent has `disable` and the given `enable` in place of `reboot`.
-fn with_fabric_agent(enable: &str) -> Site {
-    let site = Site::new();
-    site.fixture.edit("fence_web", "off reboot status", "off disable enable status");
-    site.fixture.edit(
-        "fence_web",
-        "reboot) ",
-        &format!("disable) switch off ;;\nenable) {enable} ;;\nreboot) "),
-    );
-    site
-}
-
-#[test]
-fn disable_and_enable_of_a_fabric_agent_are_recorded() {
-    let site = with_fabric_agent("switch on");
-
-    site.run(AGREED).assert_success().assert_prints("SWITCH plug 3 with `disable` and `enable`");
-
-    assert_eq!(site.switched(), "3 off, 3 on, 3 off, 3 on");
-    site.fixture.run("test ./fence_web my/web --suite regression --action disable").assert_success();
-}
-
-#[test]
-fn a_plug_is_restored_although_enable_is_broken() {
-    let site = with_fabric_agent("exit 1");
-
-    site.run(AGREED).assert_exit(Exit::Command).assert_prints("`enable` of plug 3");
-
-    assert_eq!(site.switched(), "3 off, 3 on, 3 off, 3 on");
-}
-
-#[test]
-fn the_plan_names_the_actions_that_are_left_out() {
-    let site = Site::new();
-    site.fixture.edit("fence_web", "off reboot status", "off reboot diag disable enable status");
-
-    let run = site.run("--plug 3");
-
-    run.assert_prints("`diag` is left out").assert_prints("`disable` is left out");
-    run.assert_never_prints("with `disable`");
-}
-
-#[test]
-fn the_state_for_a_plugin_is_asked_at_the_terminal() {
-    let site = Site::new();
-    site.fixture.write_program("fence_web", MUTE_PLUGIN);
-    let command = site.command("--link http --plug 3,4", "<<END\nhostlist=3,4\npassword=x\nplug=3\nEND");
-    let limit = Some(HANG_LIMIT.as_millis().try_into().unwrap());
-    let mut terminal = rexpect::session::spawn_command(command, limit).unwrap();
-
-    terminal.exp_string("on or off now?").unwrap();
-    terminal.send_line("on").unwrap();
-
-    assert!(terminal.exp_string("Is that safe?").unwrap().contains("SWITCH plug 3 on, as it is said to be"));
-}
-
-#[test]
-fn a_program_is_recorded_although_an_option_or_its_default_has_its_path() {
-    for (device, tool) in [("switch", "--tool=./switch"), ("./switch", "")] {
-        let fixture = Fixture::with_switch();
-        let line = format!(
-            "new --link command --device {device} --plug node1 --yes {SHORT_TEST} -- ./fence_switch {USUAL} {tool}"
-        );
-
-        let run = fixture.run_command(fixture.command(line.trim_end()).env("SWITCH_SECRET", PASSWORD));
-
-        run.assert_prints("my/switch is ready").assert_never_prints("the draft is at fault");
-    }
-}
-
-#[test]
-fn an_agent_need_not_take_values_in_quotes() {
-    let site = shared::PLAIN.copy();
-
-    let run = site.fixture.run("test ./fence_web my/web --property every-action --action status --cases 30");
-
-    run.assert_prints("checks passed").assert_never_prints("in quotes");
-}
-
-/// An agent that has neither `reboot` nor a default action.
-const SERIAL_AGENT: &str = r#"#!/usr/bin/env bash
-while IFS='=' read -r name value; do printf -v "$name" %s "$value"; done < <(if (($#)); then printf '%s\n' "${@#--}"; else cat; fi)
-if [[ $action == metadata ]]; then
-    echo '<resource-agent name="fence_line"><parameters>' '<parameter name="'{action,line,plug}'"/>'
-    echo '</parameters><actions>' '<action name="'{on,off,status,metadata}'"/>' '</actions></resource-agent>'
-    exit
-fi
-[[ $action ]] && exec 3<>"$line" && stty 9600 raw -echo <&3 || exit 1
-ask() {
-    printf '%s\r' "$1 $plug" >&3
-    answer=
-    until [[ $answer == *[a-z]*'>' ]]; do answer+=$(dd bs=99 count=1 <&3 2>/dev/null) || exit 1; done
-}
-[[ $action == status ]] || ask "$action"
-ask status
-case $action/$answer in status/*'is off'*) exit 2 ;; status/*'is on'* | */*"is $action"*) ;; *) exit 1 ;; esac
-"#;
-
-#[test]
-fn a_device_on_a_serial_line_gets_a_verdict() {
-    let fixture = Fixture::new();
-    fixture.write_program("fence_line", SERIAL_AGENT);
-    fixture.write("strip/device.toml", include_str!("new/line.toml"));
-    let mut strip = ServingProgram::start(&mut fixture.command("emulate ./strip"));
-    let path = strip.ready()["path"].as_str().unwrap().to_owned();
-
-    let line = format!("new --device {path} --plug 3 --yes {SHORT_TEST} -- ./fence_line --line={path}");
-
-    fixture.run(&line).assert_success().assert_prints("over serial:");
-}
-
-#[test]
-fn a_call_that_was_recorded_with_snmp_v3_has_the_login_of_each_version() {
-    let fixture = Fixture::new();
-    let names = "action ip ipport username password plug community snmp_{version,sec_level,auth_prot,priv_prot,priv_passwd}";
-    let agent = AGENT.replace("action ip ipport username password plug", names);
-    let agent = agent
-        .replace("\tsocket)", "\tcommunity | snmp_priv_passwd) echo \"got $name\" >&2; exit 1 ;;\n\tsocket)");
-    fixture.write_program("fence_web", &agent);
-    fixture.write("pdu/device.toml", include_str!("new/snmp.toml"));
-
-    let line = "test ./fence_web ./pdu --action status --power on --fault=";
-
-    fixture.run(line).assert_prints("got snmp_priv_passwd");
-    fixture.run(&format!("{line} --option snmp_version=2c")).assert_prints("got community");
 }
