@@ -149,14 +149,14 @@ fn mark(mark: &ActionMark, before: &Map) -> String {
     let mut text = mark.phase.clone();
     let mut part = |name: &str, value: Option<String>| {
         if let Some(value) = value {
-            text += &format!(" {name}{value}");
+            text += &format!("{name}{value}");
         }
     };
-    part("", mark.action.clone());
-    part("plug ", mark.plug.clone());
-    part("before: ", (!mark.before.is_empty()).then(|| states(mark, &mark.before, &mark.before)));
-    part("exit ", mark.exit.map(|exit| exit.to_string()));
-    part("after: ", (!mark.after.is_empty()).then(|| states(mark, &mark.after, before)));
+    part(" ", mark.action.clone());
+    part(" plug ", mark.plug.clone());
+    part("; state before: ", (!mark.before.is_empty()).then(|| states(mark, &mark.before, &mark.before)));
+    part(", exit ", mark.exit.map(|exit| exit.to_string()));
+    part("; state after: ", (!mark.after.is_empty()).then(|| states(mark, &mark.after, before)));
     text
 }
 
@@ -222,7 +222,7 @@ mod tests {
         assert!(dialogue[0].text.starts_with("Get Chassis Status"), "{dialogue:?}");
         let powers: Vec<_> = dialogue.iter().map(|line| line.power.as_deref()).collect();
         assert_eq!(powers, [None, Some("power is on"), None, Some("power is off"), None, None]);
-        assert_eq!(dialogue[4].text, "end off plug 1 exit 0");
+        assert_eq!(dialogue[4].text, "end off plug 1, exit 0");
         assert!(!dialogue[5].text.contains('\x07'));
     }
 
@@ -255,7 +255,7 @@ mod tests {
             TranscriptEvent::mark(Duration::ZERO, 0, begin),
             TranscriptEvent::mark(Duration::ZERO, 0, end),
         ]);
-        assert_eq!(dialogue[0].text, "begin off plug 3 before: 3 on, 999 others");
-        assert_eq!(dialogue[1].text, "end off plug 3 exit 0 after: 3 on, 4 off, 998 others");
+        assert_eq!(dialogue[0].text, "begin off plug 3; state before: 3 on, 999 others");
+        assert_eq!(dialogue[1].text, "end off plug 3, exit 0; state after: 3 on, 4 off, 998 others");
     }
 }

@@ -69,9 +69,9 @@ pub(super) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pe
         for (first, more) in groups.iter().take(listed).filter_map(|group| group.split_first()) {
             let more = if more.is_empty() { String::new() } else { format!(" (and {} more)", more.len()) };
             let case = format!(
-                "{} by {} on {}, {}{more}",
-                first.action,
+                "when {} runs `{}` against {}, {}{more}",
                 agent_label(&first.agent).0,
+                first.action,
                 first.device,
                 place::triggers(first)
             );

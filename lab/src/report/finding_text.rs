@@ -27,7 +27,7 @@ pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPai
     const EVIDENCE_LENGTH: usize = 320;
 
     let noun = finding.subject_kind().noun();
-    let mut title = format!("{} breaks {} ({})", finding.id, finding.check, finding.class);
+    let mut title = format!("{} fails the check {}", finding.id, failed_check(finding));
     if finding.confirmed.is_some() || finding.only_in_virtual_time.is_some() {
         title.extend(describe_repetition(finding).map(|how| format!("; {how}")));
     }
@@ -89,7 +89,8 @@ fn main_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Field
 
     let mut fields = FieldList::new(finding.subject_kind(), width, pen);
     fields.add_title(role, &title);
-    fields.add_prose("breaks", &breach(finding));
+    fields.add_prose("failed check", &failed_check(finding));
+    fields.add_prose("tested", &tested(finding));
     if advice::needs_evidence(finding) {
         fields.add_prose("seen", &finding.evidence);
     }
@@ -133,23 +134,22 @@ fn all_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> FieldL
     fields
 }
 
-/// Returns a text such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
-/// with an error`. The condition has the fixed words that a list of expected findings can match.
-fn breach(finding: &Finding) -> String {
+/// Returns a text such as `no-false-off (class: lie)`.
+fn failed_check(finding: &Finding) -> String {
+    format!("{} (class: {})", finding.check, finding.class)
+}
+
+/// Says which agent ran which action, on which device and under which condition. The condition has the fixed words that a
+/// list of expected findings can match.
+fn tested(finding: &Finding) -> String {
+    let (agent, _) = agent_label(&finding.agent);
     if finding.is_static() {
-        return format!("{} ({}): {}", finding.check, finding.class, agent_label(&finding.agent).0);
+        return agent;
     }
 
-    format!(
-        "{} ({}): {} by {} on {}{}, {}",
-        finding.check,
-        finding.class,
-        finding.action,
-        agent_label(&finding.agent).0,
-        if finding.truth.witnessed.is_some() { "a real " } else { "" },
-        finding.device,
-        finding.condition
-    )
+    let Finding { action, device, condition, .. } = finding;
+    let real = if finding.truth.witnessed.is_some() { "a real " } else { "" };
+    format!("the `{action}` action of {agent} against {real}{device}, {condition}")
 }
 
 /// Describes the case, as in `plug 3, on at the start; fault drop@status; method=cycle; confirmed in real time`.
@@ -184,7 +184,7 @@ pub(crate) fn describe_repetition(finding: &Finding) -> Option<String> {
     let (shown, runs) = finding.rate;
     match finding.confirmed {
         Some(Confirmation::RealTime) => Some("confirmed in real time".to_owned()),
-        Some(Confirmation::SameCause) => Some("its cause was confirmed in real time".to_owned()),
+        Some(Confirmation::SameCause) => Some("a finding with the same cause was confirmed in real time".to_owned()),
         None => (runs > 1).then(|| format!("seen in {shown} of {}", counted(runs as usize, "run"))),
     }
 }
@@ -221,7 +221,7 @@ pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
         words.push(String::from("options as arguments"));
     }
     if finding.service {
-        words.push(String::from("called as by pacemaker-fenced"));
+        words.push(String::from("called the way pacemaker-fenced calls it"));
     }
     if let Some(login) = finding.login.name() {
         words.push(format!("login: {login}"));
