@@ -39,26 +39,26 @@ macro_rules! properties {
 properties! {
     NoFalseOff "no-false-off": "when off or reboot succeeds, the plug really was off",
     NoFalseStatus "no-false-status": "status never reports a state that the plug did not have at any time during the call",
-    RightPlug "right-plug": "no plug changes except those that were asked for",
+    RightPlug "right-plug": "only the requested plugs change state",
     Segmentation "segmentation": "the result does not depend on how the device's output is split into pieces",
     Bounded "bounded": "the agent ends within the time that its options allow",
     Heals "heals": "after the faults end, a retry succeeds",
     Idempotent "idempotent": "asking for the state that a plug already has succeeds and changes nothing",
-    Parity "parity": "options on the command line and on standard input give the same run",
+    Parity "parity": "the agent behaves the same with options on the command line and on standard input",
     EveryAction "every-action": "every advertised action works on a healthy device",
     NoLeak "no-leak": "no secret appears in output, logs, or arguments of child processes",
     NoCrash "no-crash": "the agent never ends in a traceback or by a signal",
-    NoExtraOrder "no-extra-order": "the agent sends no power command after the plug has reached the requested state, and none for another state",
+    NoExtraOrder "no-extra-order": "the agent sends power commands only for the requested state, and stops once the plug has reached that state",
     ClosesSessions "closes-sessions": "sessions are closed, also after a failure",
-    NoLeftovers "no-leftovers": "no file and no process stays behind, also after a failure or a signal",
-    MeetsDeadline "meets-deadline": "the agent ends within the limit that Pacemaker gives it, and on SIGTERM",
+    NoLeftovers "no-leftovers": "the agent leaves no files or processes behind, even after a failure or a signal",
+    MeetsDeadline "meets-deadline": "the agent exits within the action's time limit, and exits promptly on SIGTERM",
     SameBehaviour "same-behaviour": "with --against: the agent does the same as its earlier version",
     VerifiesCertificate "verifies-certificate": "an agent that is told to verify the device's certificate accepts only a valid one",
     ReachesDevice "reaches-device": "key files, host names and IPv6 addresses work, and a wrong key or address family fails",
     ObeysOptions "obeys-options": "each option does what it is documented to do, and nothing else",
     HonestMonitor "honest-monitor": "monitor fails when the device cannot be used, and succeeds otherwise",
-    Validates "validates": "incomplete calls are refused, and validate-all accepts a complete one without contacting anything",
-    CompleteList "complete-list": "lists name each plug once, with the state that the device showed",
+    Validates "validates": "the agent refuses calls that lack a required option, and validate-all accepts a valid call without contacting the device",
+    CompleteList "complete-list": "the agent lists each plug once, with the state that the device reported",
 }
 
 /// The properties of the first release. This list never changes.
@@ -91,7 +91,7 @@ impl fmt::Display for Property {
 
 /// The error for a name that is not a property.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no property is called `{0}`; use one of {known}", known = Property::ALL.map(Property::name).join(", "))]
+#[error("there is no property `{0}`; use one of {known}", known = Property::ALL.map(Property::name).join(", "))]
 pub struct UnknownProperty(pub String);
 
 impl FromStr for Property {

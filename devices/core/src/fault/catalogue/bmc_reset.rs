@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "bmc-reset",
-    what: "the controller restarts before, during (done, not answered) or after the command, and is silent for this time",
+    what: "the controller restarts before, during or after the command, and is silent for the given time (during: the command executes but is not answered)",
     basis: SourceBasis::Documented,
     group: FaultGroup::Control,
     argument: FaultArgument::PhaseAndTime { min: Duration::from_millis(100), max: Duration::from_secs(60) },

@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "close",
-    what: "the device drops all sessions instead of answering; SNMPv3: the engine restarts; SNMPv1 and v2c: the answer is lost",
+    what: "the device drops all sessions instead of answering (with SNMPv3 the engine restarts, and with v1 or v2c the answer is lost)",
     basis: SourceBasis::Documented,
     group: FaultGroup::Session,
     argument: FaultArgument::None,

@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "delay",
-    what: "the datagram arrives later by this time",
+    what: "the datagram is delayed by the given time",
     basis: SourceBasis::Documented,
     group: FaultGroup::Network,
     argument: FaultArgument::milliseconds(1, 30_000),

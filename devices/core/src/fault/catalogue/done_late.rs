@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "done-late",
-    what: "a power command takes effect later by this time than the plug's own delay",
+    what: "a power command takes the given time longer than usual to take effect",
     basis: SourceBasis::Seen,
     group: FaultGroup::Control,
     argument: FaultArgument::milliseconds(1, 60_000),

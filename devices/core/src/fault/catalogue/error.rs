@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "error",
-    what: "the device answers with this error of the protocol, without content, and does nothing",
+    what: "the device returns the given protocol error with no content, and does not execute the request",
     basis: SourceBasis::Documented,
     group: FaultGroup::Answer,
     argument: FaultArgument::OneOf(ErrorNames::Alone),

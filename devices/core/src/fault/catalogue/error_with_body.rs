@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "error-with-body",
-    what: "the device answers with this error of the protocol and the content of a good answer, and does nothing",
+    what: "the device returns the given protocol error with the content of a successful answer, and does not execute the request",
     basis: SourceBasis::Possible,
     group: FaultGroup::Answer,
     argument: FaultArgument::OneOf(ErrorNames::WithBody),

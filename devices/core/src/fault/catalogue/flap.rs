@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "flap",
-    what: "this time after a commanded change the plug returns to its old state, and stays there for as long",
+    what: "the plug switches, reverts after the given time, and stays in its old state for the same time",
     basis: SourceBasis::Possible,
     group: FaultGroup::Control,
     argument: FaultArgument::milliseconds(1, 10_000),

@@ -7,7 +7,7 @@ const EXTRA: FaultArgument = FaultArgument::Bytes { min: 1, max: 32 };
 
 pub(super) const ENTRY: Entry = Entry {
     name: "longer",
-    what: "the answer has N additional zero bytes, correctly framed; SNMP: texts are longer, and the bindings of N more plugs follow",
+    what: "the answer is padded with N zero bytes but correctly framed (with SNMP, strings are padded and bindings for N more plugs are added)",
     basis: SourceBasis::Possible,
     group: FaultGroup::Answer,
     argument: EXTRA,

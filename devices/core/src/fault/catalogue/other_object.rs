@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "other-object",
-    what: "the answer is about the object of the next plug, or about one that was not requested",
+    what: "the answer describes the next plug, or another object that was not requested",
     basis: SourceBasis::Possible,
     group: FaultGroup::Answer,
     argument: FaultArgument::None,

@@ -5,7 +5,7 @@ use crate::plant::Plug;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "others-state",
-    what: "a status answer has the state of the next plug under the right name; for a single plug, the opposite state",
+    what: "a status answer names the right plug but reports the next plug's state (on a single-plug device, the opposite state)",
     basis: SourceBasis::Possible,
     group: FaultGroup::Status,
     argument: FaultArgument::None,

@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "refuse",
-    what: "no session can be opened: insufficient resources; SNMP: the community or user is unknown",
+    what: "the device refuses new sessions for lack of resources (with SNMP, it rejects the community or user)",
     basis: SourceBasis::Documented,
     group: FaultGroup::Session,
     argument: FaultArgument::None,

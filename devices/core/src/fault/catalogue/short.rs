@@ -7,7 +7,7 @@ const REMAINING: FaultArgument = FaultArgument::Bytes { min: 0, max: 5 };
 
 pub(super) const ENTRY: Entry = Entry {
     name: "short",
-    what: "the content of the answer ends after N bytes, correctly framed; SNMP: texts are cut, and N of several bindings remain",
+    what: "the answer is truncated to N bytes but correctly framed (with SNMP, strings are truncated and only N bindings remain)",
     basis: SourceBasis::Possible,
     group: FaultGroup::Answer,
     argument: REMAINING,

@@ -4,7 +4,7 @@ use super::prelude::*;
 
 pub(super) const ENTRY: Entry = Entry {
     name: "wrong-plug",
-    what: "a power command switches the next plug, or the plug of the neighbour device if there is only one",
+    what: "a power command switches the next plug (on a single-plug device, the neighbouring device's plug)",
     basis: SourceBasis::Possible,
     group: FaultGroup::Control,
     argument: FaultArgument::None,
