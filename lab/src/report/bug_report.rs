@@ -79,7 +79,7 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
             .collect();
     text += &format!("\n\nThe {} ended with {}", finding.subject_kind().noun(), prose(&finding.said.exit));
     text += &if finding.promise.is_some() {
-        String::from(". Its output is left out, because it may hold secrets.")
+        String::from(". Its output is left out, because it may contain secrets.")
     } else if outputs.is_empty() {
         String::from(" and printed nothing.")
     } else {

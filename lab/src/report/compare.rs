@@ -76,7 +76,7 @@ fn changes(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) 
     if !comparison.new_properties.is_empty() {
         let names = Vec::from_iter(comparison.new_properties.iter().copied()).join(", ");
         let words = format!(
-            "The old report lacks {names}. These findings do not fail the comparison until you renew it."
+            "The old report lacks {names}. These findings do not fail the comparison until you replace the old report."
         );
         text += &format!("{}\n", wrap_text(&words, 0, width));
     }
@@ -232,7 +232,7 @@ fn card(entry: &ComparedFinding, open: bool) -> maud::Markup {
             p { (finding.evidence) }
             dl {
                 dt { "action" } dd { (finding.action) }
-                dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } } }
+                dt { "fault" } dd { @if finding.fault.is_empty() { "none (occurs on a healthy device)" } @else { code { (finding.fault) } } }
                 dt { "seen in" } dd { (format!("{:.0} % of the runs", rate(finding) * 100.0)) }
                 @if let Some(reason) = &finding.expected { dt { "expected" } dd { (reason) } }
             }

@@ -24,7 +24,7 @@ pub(crate) fn read(path: &Path) -> Result<DrillReport, VerbError> {
     let bytes = output::read(path, InputKind::Report)?;
     let name = path.display().to_string();
     envelope::recognise(&to_utf8(&bytes), &name).or_exit(ExitKind::Input)?;
-    input::json(&name, &bytes, "this is not what `fencelab drill --json` writes").or_exit(ExitKind::Input)
+    input::json(&name, &bytes, "this is not a report from `fencelab drill --json`").or_exit(ExitKind::Input)
 }
 
 fn cluster_name(report: &DrillReport) -> String {

@@ -156,7 +156,7 @@ pub(crate) fn recognise(text: &[u8], name: &str) -> anyhow::Result<Option<Report
     let members = match serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(text) {
         Ok(members) => members,
         Err(error) if begins_like_report(&String::from_utf8_lossy(text)) => {
-            anyhow::bail!("{name} is a report that is cut off or damaged ({error}); write it again")
+            anyhow::bail!("{name} is cut off or damaged ({error}); create the report again")
         }
         Err(_) => return Ok(None),
     };

@@ -124,7 +124,7 @@ fn notes(outcome: &RunOutcome) -> Markup {
             @for missing in &report.not_observed { (note("bad", "not observed", report.without_agent_folder(missing))) }
             @for remark in report.unrecorded_remarks() { (note("odd", "not observed", report.without_agent_folder(remark))) }
             @for omitted in &report.omitted {
-                (note("odd", "not tested", &format!("{}: {}", omitted.reason, omitted.agents.join(", "))))
+                (note("odd", "not tested", &format!("{} ({})", omitted.agents.join(", "), omitted.reason)))
             }
             @if !outcome.missing.is_empty() {
                 (note("odd", "not tested", &format!("Not found on this machine: {}", outcome.missing.join(", "))))

@@ -49,7 +49,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
 
 fn not_tested(report: &Report) -> String {
     let omitted =
-        report.omitted.iter().map(|omission| format!("{}: {}", omission.reason, omission.agents.join(", ")));
+        report.omitted.iter().map(|omission| format!("{} ({})", omission.agents.join(", "), omission.reason));
     let gaps = report
         .troubles
         .iter()
@@ -227,7 +227,7 @@ mod tests {
             "\n````\nit prints\n```\n# x\n````\n",
             "\nCoverage of fence_mine: 66 %",
         ];
-        assert!(order.map(at).is_sorted() && at("### Not tested") < at("- no device: fence_y"), "{text}");
+        assert!(order.map(at).is_sorted() && at("### Not tested") < at("- fence_y (no device)"), "{text}");
         assert!(at("### Not tested") < at(r"lacks \*a module\*") && at(r"with \<b\>names") > 0, "{text}");
     }
 }

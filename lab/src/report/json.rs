@@ -120,8 +120,11 @@ pub(crate) fn load(path: &Path) -> Result<RunOutcome, VerbError> {
 
 /// Parses a JSON report. `name` is the name of its file, for errors.
 pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
-    let file =
-        input::json::<ReportFile>(name, bytes, "give a report that `--json` of `test` or `hunt` has written");
+    let file = input::json::<ReportFile>(
+        name,
+        bytes,
+        "name a report written by `fencelab test --json` or `fencelab hunt --json`",
+    );
     if file.is_err() {
         refuse_other_kind(bytes, name)?;
     }

@@ -16,7 +16,7 @@ const refresh = async () => {
     if (getSelection().isCollapsed) document.querySelector('main').replaceChildren(...next.childNodes);
     else document.querySelector('.verdict').textContent = 'paused while text is selected';
   } catch {
-    Object.assign(document.querySelector('.verdict'), { className: 'verdict bad', textContent: 'no connection: this is old' });
+    Object.assign(document.querySelector('.verdict'), { className: 'verdict bad', textContent: 'no connection: this page is out of date' });
   }
   setTimeout(refresh, 1000);
 };

@@ -113,7 +113,7 @@ pub(crate) fn junit(outcomes: &[AgentReport]) -> Result<String, VerbError> {
             match findings.first().map(|finding| &finding.what).or(outcome.untested.as_ref()) {
                 Some(message) => _ = status.set_message(message),
                 None if outcome.not_observed.contains(&property) => {
-                    status.set_message("not observed: no case could have broken this property");
+                    status.set_message("not observed: no case tested this property");
                 }
                 None => status = TestCaseStatus::success(),
             }

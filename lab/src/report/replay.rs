@@ -123,7 +123,7 @@ impl ReplayRow {
         }
         if row.lacks_exit {
             row.notes.push(format!(
-                "the recording has no single exit code, so the command's result ({}) was not compared",
+                "the recording has no exit code for the command as a whole, so the command's result ({}) was not compared",
                 run.exit
             ));
         }

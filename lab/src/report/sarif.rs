@@ -58,7 +58,7 @@ fn rule(id: &str, subject: SubjectKind) -> Value {
             "The summary of the run says what is missing. Add that, or try the change on hardware.",
         ),
         UNUSABLE_RULE => (
-            "each agent is still there, and starts",
+            "each agent still exists and can be started",
             "Clusters that use this agent would lose their fencing. Restore or repair it.",
         ),
         UNCONFIRMED_RULE => (

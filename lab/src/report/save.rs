@@ -24,7 +24,7 @@ pub(crate) fn save_all<'a>(
     for finding in outcome.unexpected().flat_map(|(_, findings)| findings) {
         let Some(transcript) = &finding.transcript else { continue };
         std::fs::create_dir_all(folder)
-            .map_err(|error| anyhow::anyhow!("cannot make the folder {}: {error}", folder.display()))
+            .map_err(|error| anyhow::anyhow!("cannot create the folder {}: {error}", folder.display()))
             .or_exit(ExitKind::System)?;
         let name = name(finding);
         let path = folder.join(format!("{name}.jsonl"));

@@ -105,7 +105,7 @@ fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>
     let is_known = |finding: &&Finding| {
         matches!(finding.excuse, Some(Excuse::Listed | Excuse::KnownBug | Excuse::LibraryBug))
     };
-    let known = "Known bugs do not fail this run. To make them fail it, add --no-expected.";
+    let known = "Known bugs do not fail this run. To count them as failures, add --no-expected.";
     let has_real_time = report.coverage.iter().any(|coverage| !coverage.clock.real_time.is_empty());
     let sentences = [
         report.findings().iter().any(is_known).then(|| known.to_owned()),
@@ -395,7 +395,7 @@ mod tests {
     #[test]
     fn only_a_run_that_observed_everything_says_that_all_holds() {
         let mut clean = outcome(&[]);
-        assert!(shown(&clean, false).contains("\nall passed: 1 check passed; "));
+        assert!(shown(&clean, false).contains("\nall passed. 1 check passed; "));
         assert!(!shown(&clean, false).contains('│') && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
@@ -411,14 +411,14 @@ mod tests {
                 .contains("384 cases did not run (faults); at this speed, a complete run takes about 5 min"),
             "{text}"
         );
-        assert!(text.contains("\nno findings: "), "{text}");
+        assert!(text.contains("\nno findings. "), "{text}");
         clean.report.coverage[0].played = 3;
         assert!(!shown(&clean, false).contains("speed"), "three cases say nothing about the speed");
 
         let mut excused = outcome(&[ERROR]);
         excused.report.mark_expected(&|_| Some("it is known".to_owned()));
         assert!(
-            excused.report.holds() && shown(&excused, false).contains("\nunsafe, with 1 expected finding: ")
+            excused.report.holds() && shown(&excused, false).contains("\nunsafe, with 1 expected finding. ")
         );
     }
 

@@ -80,7 +80,7 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
         note(TextRole::Faint, "library:", &library);
     }
     for omitted in &outcome.report.omitted {
-        note(TextRole::Odd, "not tested:", &format!("{}: {}", omitted.reason, omitted.agents.join(", ")));
+        note(TextRole::Odd, "not tested:", &format!("{} ({})", omitted.agents.join(", "), omitted.reason));
     }
     // Outside a comparison, the first line of the report says this.
     if let Some(why) = outcome.report.nothing_to_test.as_ref().filter(|_| outcome.is_comparison()) {
@@ -109,7 +109,7 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
     }
     for fixed in &outcome.report.mended {
         let words = format!(
-            "a finding of {} was expected for {} on {} ({}), but did not occur; see {}",
+            "a finding of `{}` was expected for {} on {} ({}), but did not occur; see {}",
             fixed.check, fixed.agent, fixed.device, fixed.reason, fixed.place
         );
         note(TextRole::Odd, "perhaps fixed:", &words);
@@ -170,10 +170,8 @@ pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
         }
     }
 
-    // After "5 findings", a colon would suggest that the numbers of checks add up to five.
-    let separator = if outcome.unexpected_count() > 0 && !outcome.is_comparison() { '.' } else { ':' };
     format!(
-        "{}{separator} {}; {} in {:.1} s, seed {}\n",
+        "{}. {}; {} in {:.1} s, seed {}\n",
         pen.paint(role, headline),
         similarities::join(&counts, "and"),
         counted_cases(report.cases()),

@@ -211,7 +211,7 @@ fn why_nothing(report: &Report) -> String {
         .collect();
     if reasons.is_empty() {
         return String::from(
-            "no agent is left to test; with --shard K/N, N may be larger than the number of agents on devices",
+            "no agent is left to test; with --shard K/N, N may be larger than the number of agent and device pairs",
         );
     }
     reasons.into_iter().take(3).collect::<Vec<_>>().join("; ")
@@ -244,7 +244,9 @@ impl RunWatcher for ProgressWatcher<'_> {
 
     fn on_partial_report(&mut self, report: &Report) {
         let findings = crate::wording::counted(report.findings().len(), "finding");
-        self.bar.print(&format!("The built-in agents are done, with {findings}; the external ones follow."));
+        self.bar.print(&format!(
+            "The built-in agents are done, with {findings}. The external agents are tested next."
+        ));
     }
 }
 

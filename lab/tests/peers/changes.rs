@@ -220,7 +220,7 @@ fn a_new_agent_with_a_device_is_not_red_for_a_missing_package() {
 #[test]
 fn a_check_that_cannot_start_says_so() {
     assert_new_agent("#!/absent/bash\ntrue\n", 0, "not tested for mistakes in its source");
-    assert_new_agent("#!/bin/bash\nexit 3\n", 0, "not tested: the metadata was not checked");
+    assert_new_agent("#!/bin/bash\nexit 3\n", 0, "(the metadata was not checked");
 }
 
 #[test]

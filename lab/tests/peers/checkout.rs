@@ -132,7 +132,7 @@ fn a_change_of_an_agent_that_the_named_devices_do_not_list_is_not_reached() {
     let tree = TinyTree::new();
     tree.write("agents/apc/fence_apc.py", &agent("x = 1"));
     let run = tree.fencelab("test . wti/nps --changed main --against main --strict");
-    let run = run.ends(8, "not listed by the named devices: fence_apc");
+    let run = run.ends(8, "(not listed by the named devices)");
     assert!(!run.report["unreached"].as_array().unwrap().is_empty());
 }
 
@@ -152,7 +152,7 @@ fn changed_tests_only_what_is_touched_and_explains_a_wrong_revision() {
     let empty = tree.fencelab("test . --changed main").ends(0, "the change since main touches no agent");
     assert_eq!(empty.report["holds"], true);
     tree.write("agents/nowhere/README", "");
-    tree.fencelab("hunt . --changed main").ends(0, "no device: fence_nowhere");
+    tree.fencelab("hunt . --changed main").ends(0, "fence_nowhere (no device)");
     tree.write("agents/apc/fence_apc.py", &agent("sys.exit(3)"));
     let broken = tree.fencelab("test . --changed main").ends(8, "fence_apc: it prints no metadata");
     assert_eq!(broken.report["libraries"], json!([]), "another agent was started");

@@ -154,7 +154,7 @@ fn without_namespaces_an_agent_is_not_tested() {
         let output = machine.test(without_namespaces(), device);
         let text = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            text.contains("not tested: it needs a sandbox") && text.contains("enable user namespaces"),
+            text.contains("not tested: the agent needs a sandbox") && text.contains("enable user namespaces"),
             "{text}"
         );
         assert_eq!(output.code, Some(UNTESTED), "{text}");
@@ -292,7 +292,7 @@ fn a_missing_library_is_named_and_gives_no_finding() {
         row["testable"] == false && row["reason"] == reason && row["missing"][0]["name"] == "boto3",
         "{row}"
     );
-    assert_eq!(list(fencelab(), "fence_unlisted")["reason"], "no device lists it");
+    assert_eq!(list(fencelab(), "fence_unlisted")["reason"], "no device lists this agent");
     assert_eq!(list(fencelab(), "fence_xvm")["testable"], true);
     let row = list(without_namespaces(), "fence_xvm");
     assert!(row["reason"].as_str().is_some_and(|why| why.contains("user namespaces")), "{row}");

@@ -98,7 +98,7 @@ fn an_expected_finding_is_shown_with_its_reason_and_is_no_failure() {
     assert!(
         text.contains("expected: it lies by trade")
             && text.contains("fence_blind on generic/ipmi-2.0: POSSIBLY UNSAFE")
-            && text.contains("\npossibly unsafe, with 1 expected finding: "),
+            && text.contains("\npossibly unsafe, with 1 expected finding. "),
         "{text}"
     );
 }

@@ -14,7 +14,7 @@ const TEST: &str = "test ./fence_mine apc/rpdu-cli --suite properties --property
                     --json report.json --html report.html";
 const LIE_IN_VIRTUAL_TIME: &str = "[[ ${FENCELAB_CLOCK-} ]] && return";
 const TIME_OUT: &str = "kill -STOP $PPID; sleep 1; kill -CONT $PPID; fail 'timed out'";
-const REASON: &str = "the machine was too busy: its load held up the repetition in real time for";
+const REASON: &str = "the machine was too busy and delayed the real-time repetition by";
 
 /// Returns a folder with the sample agent, which runs these lines in place of its power command.
 fn agent_with(lines: &[&str]) -> TempDir {
@@ -78,7 +78,7 @@ fn load_is_not_blamed_where_time_plays_no_part() {
     let folder = agent_with(&[LIE_IN_VIRTUAL_TIME, &late_command]);
     let terminal = output_of(folder.path(), TEST, 8);
 
-    assert!(terminal.contains("the two clocks disagree"), "{terminal}");
+    assert!(terminal.contains("virtual time and real time disagree"), "{terminal}");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_long_hang_on_a_healthy_device_is_repeated_and_load_does_not_save_it() {
 
     let terminal = output_of(folder.path(), test, 8);
 
-    assert!(terminal.contains("the two clocks disagree"), "{terminal}");
+    assert!(terminal.contains("virtual time and real time disagree"), "{terminal}");
 }
 
 #[test]
@@ -97,5 +97,5 @@ fn a_finding_of_real_time_with_a_spoilt_confirmation_is_undecided() {
     let folder = agent_with(&["mkdir \"$mark\" && return", TIME_OUT]);
     let terminal = output_of(folder.path(), &format!("{TEST} --real-time"), 8);
 
-    assert!(terminal.contains(&format!("that did not show again, but {REASON}")), "{terminal}");
+    assert!(terminal.contains(&format!("This did not happen again, but {REASON}")), "{terminal}");
 }

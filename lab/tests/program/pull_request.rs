@@ -146,7 +146,7 @@ fn a_comparison_goes_on_if_the_finding_that_ended_it_is_withdrawn() {
     let run = check_unconfirmed("");
 
     if !has_kept_finding(&run) {
-        run.assert_prints("disagree about no-false-off").assert_never_prints("ended early");
+        run.assert_prints("disagree about `no-false-off`").assert_never_prints("ended early");
     }
 }
 

@@ -33,7 +33,7 @@ fn a_named_case_is_shown_as_it_ran_beside_a_finding_that_needs_no_fault() {
     let run = test_changed(&[NO_ORDER], "--action off --power on --fault delay(10ms)");
 
     assert_eq!(run.assert_exit(Exit::Findings).findings()[0]["fault"], "");
-    run.assert_prints("starts on, with the fault delay(10ms)");
+    run.assert_prints("starts on, with the fault `delay(10ms)`");
 }
 
 #[test]
@@ -152,5 +152,5 @@ fn leaving_a_node_on_that_was_switched_off_before_is_worse() {
 
     let run = compare_versions(&[CAUTIOUS], &[FIX], words);
 
-    run.assert_exit(Exit::Findings).assert_prints("off, and this one leaves it on");
+    run.assert_exit(Exit::Findings).assert_prints("off, but the new version leaves it on");
 }

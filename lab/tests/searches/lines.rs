@@ -12,6 +12,6 @@ fn compare_with_wait(wait: &str) -> Run {
 fn a_longer_wait_must_be_checked_on_hardware_only_if_it_ignores_its_former_option() {
     compare_with_wait(r#""$PROMPT" "$((shell_timeout + 1))""#)
         .assert_success()
-        .assert_prints("it ends after");
+        .assert_prints("the agent ends after");
     compare_with_wait(r#""$PROMPT" 21"#).assert_exit(Exit::Findings).assert_prints("shell_timeout=60");
 }

@@ -44,7 +44,7 @@ fn a_test_completes_the_set_and_a_hunt_says_that_it_did_not() {
     assert!(coverage["played"].as_u64() > Some(40), "{test}");
     let hunt = fixture.run_with_report("hunt builtin apc/rpdu --cases 3");
     hunt.assert_success().assert_prints("The run is not complete: ");
-    hunt.assert_prints("\nno findings: ");
+    hunt.assert_prints("\nno findings. ");
     fixture
         .run_with_report("hunt builtin apc/rpdu --budget 0s")
         .assert_exit(Exit::Untested)

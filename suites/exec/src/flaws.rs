@@ -121,7 +121,7 @@ fn check_python(
     let file = tempfile::NamedTempFile::new()?;
     serde_json::to_writer(&file, &Vec::from_iter(request))?;
 
-    let (program, flags) = python.split_first().ok_or("it names no interpreter")?;
+    let (program, flags) = python.split_first().ok_or("its first line names no interpreter")?;
     let own_args = ["-c".to_owned(), FIND.to_owned(), file.path().display().to_string()];
     let output =
         process::query_metadata_with(Path::new(program), [flags, &own_args].concat(), environment, None)?;

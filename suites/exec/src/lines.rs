@@ -200,7 +200,7 @@ impl SourceStore {
         volatile: &[String],
         environment: &AgentVariables,
     ) -> Result<Vec<Statement>, String> {
-        let (interpreter, flags) = python.split_first().ok_or("it names no interpreter")?;
+        let (interpreter, flags) = python.split_first().ok_or("its first line names no interpreter")?;
         let description = self.code_file(number).with_extension("json");
         let [path, code, result] =
             [path, &self.code_file(number), &description].map(|file| file.display().to_string());

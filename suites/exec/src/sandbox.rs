@@ -51,11 +51,13 @@ static USER_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SandboxError {
     /// The program has not called [`run_helper`].
-    #[error("it needs a sandbox, which this program cannot create; test it with the `fencelab` program")]
+    #[error(
+        "the agent needs a sandbox, which this program cannot create; test it with the `fencelab` program"
+    )]
     NoHelper,
     /// The system refuses the namespaces, or what is done in them.
     #[error(
-        "it needs a sandbox, which this machine cannot create ({0}); enable user namespaces, and check \
+        "the agent needs a sandbox, which this machine cannot create ({0}); enable user namespaces, and check \
          that `unshare -Urnm mount -t tmpfs none /run` works (docs/reference/sandbox.md)"
     )]
     Refused(String),
@@ -66,7 +68,7 @@ pub enum SandboxError {
     )]
     NoBlockDevice,
     /// Its files or its process cannot be made.
-    #[error("its sandbox cannot be prepared: {0}")]
+    #[error("the agent's sandbox cannot be prepared: {0}")]
     System(String),
 }
 

@@ -184,7 +184,7 @@ impl WarmInterpreter {
             );
         }
         let words =
-            python_command(path, &AgentVariables::from_values(&env)).ok_or("it is no Python script")?;
+            python_command(path, &AgentVariables::from_values(&env)).ok_or("it is not a Python script")?;
         let search_path = env.get("PATH").cloned().unwrap_or_else(process::usual_path);
         if crate::shebang::has_wrapper(&words, &search_path) {
             return Err("a fork would leave out the wrapper of its interpreter".to_owned());

@@ -167,12 +167,12 @@ impl DeviceSpec {
             let protocol = self.faces.first().map_or("its protocol", |face| face.protocol());
             let words = fault.kind.entry().words(protocol);
             let hint =
-                if words.is_empty() { String::new() } else { format!("; it has {}", words.join(", ")) };
-            return Err(format!("{protocol} has no {}{hint}", fault.kind));
+                if words.is_empty() { String::new() } else { format!("; it supports {}", words.join(", ")) };
+            return Err(format!("{protocol} does not support the fault `{}`{hint}", fault.kind));
         }
         if !self.can_show(&fault.kind) {
             return Err(format!(
-                "the draft sends only recorded answers, so it cannot have the fault {}",
+                "the draft sends only recorded answers, so it cannot have the fault `{}`",
                 fault.kind.entry().name
             ));
         }

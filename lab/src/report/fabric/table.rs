@@ -35,7 +35,7 @@ pub(crate) fn render(
         section("The ring (microseconds)", rings(&measured));
         section("A lock manager (microseconds from a request to its grant)", locks(&measured));
         section("corosync's CPG, in the columns of cpgbench and cpghum", cpg_table(&measured));
-        section("The search for the lowest token timeout that holds (milliseconds)", timeouts(&measured));
+        section("The search for the lowest stable token timeout (milliseconds)", timeouts(&measured));
         section("Time to remove a failed node (milliseconds)", detections(&measured));
     }
     let title = "Compared with other tools (the ratio is fencelab's figure divided by the other tool's)";

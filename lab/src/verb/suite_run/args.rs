@@ -202,8 +202,7 @@ impl SearchArgs {
     pub(crate) fn check(&self) -> Result<(), VerbError> {
         let folder = &self.findings;
         if folder.exists() && !folder.is_dir() {
-            let words =
-                format!("{} is a file; findings are saved in a folder: --findings DIR", folder.display());
+            let words = format!("{} is a file, but --findings needs a folder", folder.display());
             return Err(VerbError::new(ExitKind::System, words));
         }
         // The folder is made only when there is something to save. To check now that this will work, a trial
@@ -217,7 +216,7 @@ impl SearchArgs {
                 let folder = folder.display();
                 let parent = parent.display();
                 anyhow!(
-                    "cannot save findings in {folder}: {parent}: {error}; name another folder by --findings"
+                    "cannot save findings in {folder}: {parent}: {error}; name another folder with --findings"
                 )
             })
             .or_exit(ExitKind::System)

@@ -171,8 +171,8 @@ impl RunCheckouts {
         // If no agent is left, that is an error, unless only a change was to be tested.
         if choices.is_empty() {
             let Some(revision) = changed.or(search.against.as_deref()) else {
-                let words = "none of these agents is built and has a device that lists it; name one agent and its device: \
-                             FOLDER fence_NAME --device vendor/model (`fencelab list` shows the devices)";
+                let words = "each of these agents is either not built or not listed by any device; name one agent and its \
+                             device: FOLDER fence_NAME --device vendor/model (`fencelab list` shows the devices)";
                 return Err(VerbError::new(ExitKind::Input, words));
             };
             let which = if is_any_touched || changed.is_none() { " that can be tested here" } else { "" };
@@ -221,7 +221,7 @@ pub(crate) fn is_checkout(path: &Path, environment: &AgentVariables) -> bool {
 /// Returns the error for a named agent that no device lists.
 pub(super) fn unlisted_agent(name: &str) -> VerbError {
     let words = format!(
-        "no device lists an agent `{name}`; say which device it is for: --device vendor/model (`fencelab list` shows the \
+        "no device lists an agent `{name}`; name its device with --device vendor/model (`fencelab list` shows the \
          devices)"
     );
     VerbError::new(ExitKind::Input, words)

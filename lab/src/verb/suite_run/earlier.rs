@@ -34,7 +34,7 @@ pub(super) fn add_to_plan(
         if search.property == Some(Property::SameBehaviour) {
             return Err(VerbError::new(
                 ExitKind::Usage,
-                "same-behaviour needs an earlier version: --against REV",
+                "`same-behaviour` needs an earlier version; name one with --against REV",
             ));
         }
         return Ok(());
@@ -60,7 +60,7 @@ pub(super) fn add_to_plan(
         for name in &chosen.left_out {
             if !earlier_names.contains(name) {
                 let message = format!(
-                    "{name} is new and is not tested, because no device lists it or it is not built; build it, and name its device by --device or add one by --corpus"
+                    "{name} is new and is not tested, because no device lists it or it is not built; build it, and name its device with --device or add one with --corpus"
                 );
                 checkouts
                     .troubles
@@ -154,7 +154,7 @@ pub(super) fn add_to_plan(
     if plan.suites.is_empty() {
         return Err(VerbError::new(
             ExitKind::Usage,
-            "--against works with the suites conformance and properties",
+            "--against works only with the suites `conformance` and `properties`",
         ));
     }
     Ok(())
@@ -189,7 +189,7 @@ fn open(checkout: &Checkout, against: &str, search: &SearchArgs) -> Result<Check
     if earlier.commit().is_none() && earlier.names().is_empty() {
         return Err(VerbError::new(
             ExitKind::Input,
-            format!("--against {against}: it has none of these agents"),
+            format!("--against {against}: that version has none of these agents"),
         ));
     }
     Ok(earlier)

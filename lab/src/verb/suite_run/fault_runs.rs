@@ -24,7 +24,7 @@ pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
 fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> String {
     let fault = match trial.fault.as_str() {
         "" => "without a fault".to_owned(),
-        fault => format!("with the fault {fault}"),
+        fault => format!("with the fault `{fault}`"),
     };
     let title = format!(
         "{} on {}: `{}` of plug {}, which starts {}, {fault}",
@@ -54,7 +54,7 @@ fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> Strin
     }
     field("plugs", &trial.timeline);
     for fault in &trial.idle_faults {
-        field("fault", &format!("{fault} never acted in this run"));
+        field("fault", &format!("`{fault}` was never triggered in this run"));
     }
     for (name, verdict) in verdicts(trial) {
         field(name, &verdict);

@@ -44,7 +44,7 @@ fn parse_with(text: &str, variable: &dyn Fn(&str) -> Option<String>) -> Result<(
     };
     match shard {
         (Some(part), Some(count)) if (1..=count).contains(&part) => Ok((part, count)),
-        _ => Err(String::from("write K/N, the K-th of N parts (1/4 to 4/4), or auto")),
+        _ => Err(String::from("write K/N for part K of N (for example 1/4), or `auto`")),
     }
 }
 
@@ -62,7 +62,9 @@ fn from_scheduler(
     };
     let Some(scheduler) = SCHEDULERS.iter().find(is_in_use) else {
         let names = SCHEDULERS.map(|scheduler| scheduler.index).join(", ");
-        return Err(format!("no scheduler has numbered this machine: none of {names} is set; write K/N"));
+        return Err(format!(
+            "`auto` needs a part number from the CI system, but none of {names} is set; write K/N instead"
+        ));
     };
     let first = match scheduler.first {
         FirstIndex::Number(first) => Some(first),
@@ -75,7 +77,7 @@ fn from_scheduler(
     if count.is_none() {
         let index = scheduler.index;
         return Err(format!(
-            "{index} is set, but not the number of parts; write auto/N, with the N of the job"
+            "{index} is set, but not the number of parts; write auto/N, where N is the number of parts"
         ));
     }
     // A job without an index is not divided, so this is its first part.

@@ -118,7 +118,7 @@ impl TestTargets {
         let needs_no_agent =
             plan.suites == [Suite::Regression] && plan.devices.iter().any(|spec| !spec.evidence.is_empty());
         if tried == 0 && !needs_no_agent {
-            let words = "no agent for these devices is on this machine; install one, or name one by --agent (`fencelab list` \
+            let words = "no agent for these devices is on this machine; install one, or name one with --agent (`fencelab list` \
                          shows devices and agents)";
             return Err(VerbError::new(ExitKind::Input, words));
         }
@@ -201,7 +201,7 @@ fn match_agents_to_devices(
     // Otherwise the list of agents of each device is rewritten, and the plan takes the agents from those lists. It
     // finds only external agents that way.
     if choices.iter().any(is_builtin) {
-        let words = "these built-in and external agents are for different devices; name the devices by --device, or test the \
+        let words = "these built-in and external agents are for different devices; name the devices with --device, or test the \
                      agents one after another";
         return Err(VerbError::new(ExitKind::Input, words));
     }

@@ -190,7 +190,7 @@ fn the_cycles_of_an_hour_count_across_runs() {
     in_virtual_time(|| {
         let rack = TestRack::new();
         rack.edit("lab.toml", "= 100", "= 1");
-        rack.expect(&rack.plan(ONE_OFF), 0, "no findings: 7 checks passed");
+        rack.expect(&rack.plan(ONE_OFF), 0, "no findings. 7 checks passed");
         let mut run = rack.spawn(&rack.plan(ONE_OFF));
         assert!(
             BufReader::new(run.stderr.take().unwrap())

@@ -1,7 +1,7 @@
 //! A draft must repeat its recordings before it may judge an agent.
 
 use super::{AGENT, SHORT_TEST, Site, shared};
-use crate::fixture::{Exit};
+use crate::fixture::Exit;
 
 #[test]
 fn a_new_request_is_to_be_recorded_by_the_same_command() {
@@ -88,5 +88,5 @@ fn a_draft_without_its_recordings_judges_nothing() {
 
     let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
 
-    run.assert_exit(Exit::Untested).assert_prints("cannot be proved");
+    run.assert_exit(Exit::Untested).assert_prints("cannot be checked against its recordings");
 }

@@ -81,7 +81,7 @@ fn a_constant_that_the_agent_takes_for_off_is_a_possible_state() {
         r#"if [[ $answer == *'"PAUSED"'* ]]; then [ $1 = off ]; else [[ $answer == *"\"${1^^}\""* ]]; fi; }"#;
     site.fixture.edit("fence_web", r#"[[ $answer == *"\"${1^^}\""* ]]; }"#, suspended);
 
-    site.run(AGREED).assert_prints(r#"the agent also takes "PAUSED" for off"#);
+    site.run(AGREED).assert_prints(r#"the agent also treats "PAUSED" as off"#);
 
     site.test_off("--fault state(paused)")
         .assert_exit(Exit::Findings)

@@ -92,7 +92,7 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
         },
         Symptom::Fails if needs(|it| *it == Condition::Call(CallDetail::Quoted)) => &AgentAdvice {
             should: "remove one pair of quotes around a value on standard input",
-            why: "The same call works without the quotes, and the library of the usual agents removes them.",
+            why: "The same call works without the quotes, and the library of fence-agents removes them.",
         },
         Symptom::Fails if finding.class == BreachClass::Crash => &AgentAdvice {
             should: "carry out the action without this error",
@@ -274,24 +274,24 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         },
         (BreachClass::Lie, List | ListStatus) => &AgentAdvice {
             should: "list each plug once, with the state that the device reports",
-            why: "What the agent lists has to be what the device reports; a state that the device does not name \
-                  is unknown.",
+            why: "The agent's list has to match what the device reports. If the device reports no state, the \
+                  state is unknown.",
         },
         (BreachClass::Lie, _) => &AgentAdvice {
             should: "exit with 1, unless the device has confirmed the result",
-            why: "What the agent reports has to be what the device reports; if it does not know, it has to exit \
-                  with 1.",
+            why: "The agent's result has to match what the device reports. If the agent does not know the result, \
+                  it has to exit with 1.",
         },
         (BreachClass::WrongPlug, _) => &AgentAdvice {
             should: "switch only the plug that it was asked for",
             why: "Only the node that was asked for may lose or regain its power or its disks. The cluster does not \
-                  learn of a change to any other.",
+                  notice a change to any other node.",
         },
         (BreachClass::Leak, _) => &AgentAdvice {
             should: "pass secrets on by standard input, the environment or a private file, and never print them",
             why: "A password or community must not be written to output or logs, nor passed to another program \
-                  as an argument, where each user of the machine can read it. The environment, standard input, or \
-                  a file with narrow permissions will do.",
+                  as an argument, where every user of the machine can read it. Use the environment, standard input, \
+                  or a file with restricted permissions.",
         },
         (BreachClass::Hang, _) => &AgentAdvice {
             should: "end in time, with exit code 1 if it has no result by then",
@@ -300,7 +300,7 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         },
         (BreachClass::Crash, _) => &AgentAdvice {
             should: "handle the error and exit with 1",
-            why: "The fence agent API knows the exit codes 0, 1 and, for `status`, 2. The agent has to exit \
+            why: "The fence agent API defines the exit codes 0, 1 and, for `status`, 2. The agent has to exit \
                   with 1 after an error, and must not die from an exception or a signal.",
         },
         (BreachClass::Refusal, Status) => &AgentAdvice {
@@ -321,11 +321,11 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         (BreachClass::Leftover, _) => &AgentAdvice {
             should: "remove its files and end its programs, also after a failure and on SIGTERM, and give up \
                      before it is killed",
-            why: "A cluster calls the agent again and again, most of all while the device is in trouble. What \
-                  each call leaves behind adds up until the disk or the memory of the node is full.",
+            why: "A cluster calls the agent again and again, most of all while the device is in trouble. The \
+                  leftovers of these calls add up until the disk or the memory of the node is full.",
         },
         (BreachClass::CheckOnHardware, _) => &AgentAdvice {
-            should: "be tried on a real device before this change is released",
+            should: "be tested on a real device before this change is released",
             why: "The agent treats the device differently than its earlier version did. An emulated device \
                   accepts both ways, so only a real one can show that the new way works.",
         },

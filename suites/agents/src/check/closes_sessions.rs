@@ -43,7 +43,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         advice: AgentAdvice {
             should: "log out before it exits, even after a failure",
             why: "A device has room for few sessions. A cluster calls the agent again and again, and once the \
-                  sessions that it has left fill the table, no node can be fenced.",
+                  abandoned sessions fill the device's table, no node can be fenced.",
         },
     }],
     shows_evidence_of_lies: false,

@@ -49,7 +49,7 @@ pub(super) fn for_finding(finding: &Finding, promise: CommandPromise) -> &'stati
         },
         (Some(Symptom::WrongNode | Symptom::UndoesFencing | Symptom::InterruptsNode), _) => &AgentAdvice {
             should: "switch only its own server, and only to the wanted state",
-            why: "Nobody expects another change of power from this command.",
+            why: "The user does not expect this command to switch anything else.",
         },
         _ if !finding.is_of(Property::Idempotent) => &AgentAdvice {
             should: "switch the server and exit with 0, as it did when it was recorded",

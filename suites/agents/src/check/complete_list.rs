@@ -44,7 +44,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         advice: AgentAdvice {
             should: "list each plug once, with the state that the device reports",
             why: "A cluster learns from the list which nodes the device can fence. One unusual plug must not \
-                  hide the others, and a state that the device names is not unknown.",
+                  hide the others, and a state that the device reports must not be listed as unknown.",
         },
     }],
     shows_evidence_of_lies: false,
@@ -135,7 +135,7 @@ fn check(case: &Case, run: &AgentRun, demand: &ListDemand<'_>) -> CheckResult {
         return broken(BreachClass::Lie, what);
     }
     if let Some((plug, lines)) = rows.iter().find(|(_, lines)| lines.len() > 1) {
-        return broken(BreachClass::Lie, format!("named plug `{plug}` {} times", lines.len()));
+        return broken(BreachClass::Lie, format!("listed plug `{plug}` {} times", lines.len()));
     }
 
     // list-status must also give the state that the device showed.

@@ -30,7 +30,7 @@ pub(crate) enum ContractFlaw {
     NotListed(String),
     #[error("plug {plug} is listed {times} times")]
     ListedRepeatedly { plug: String, times: usize },
-    #[error("plug {plug} is listed as {listed} and is {actual}")]
+    #[error("plug {plug} is listed as {listed}, but is {actual}")]
     ListedFalsely { plug: String, listed: Power, actual: Power },
     #[error("no diagnostic interrupt reached the plug")]
     NoInterrupt,

@@ -69,7 +69,7 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> Result<Option<&'static
     match disk_access::check_is_whole(run, plug) {
         Ok(()) => Ok(None),
         Err(_) if disk_access::was_misled(run, plug) => {
-            Ok(Some("the disks had shown keys that the node lacked in the end"))
+            Ok(Some("the disks had reported the node's keys, but those keys were gone at the end"))
         }
         Err(flaw) => Err(flaw.into()),
     }

@@ -63,7 +63,7 @@ fn judge(&JudgedCase { case, planned, played, .. }: &JudgedCase<'_>) -> Option<C
         return None;
     }
     if case.faults.is_empty() && !planned.faults.is_empty() {
-        return Some(CheckResult::not_exercised("the fault never acted"));
+        return Some(CheckResult::not_exercised("the fault was never triggered"));
     }
     Some(check(case, retry))
 }

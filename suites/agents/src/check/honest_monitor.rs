@@ -54,7 +54,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 
 fn skip_reason(metadata: &AgentMetadata) -> Option<&'static str> {
     if !metadata.actions.contains(&Action::Monitor) {
-        Some("the agent has no monitor")
+        Some("the agent has no `monitor` action")
     } else if !metadata.actions.contains(&Action::Status) && !lists_plugs(metadata) {
         Some("no action of this agent queries a device, so `monitor` cannot query one either")
     } else {
@@ -109,7 +109,7 @@ fn check(case: &Case, run: &AgentRun, usability: DeviceUsability) -> CheckResult
         (_, DeviceUsability::Unusable) => CheckResult::Held(PassEvidence::FailureReported),
         (_, DeviceUsability::Unreachable) => CheckResult::Held(PassEvidence::CallRefused),
         (_, DeviceUsability::Doubtful) => {
-            CheckResult::not_exercised("monitor may succeed or fail in this case")
+            CheckResult::not_exercised("`monitor` may succeed or fail in this case")
         }
     }
 }

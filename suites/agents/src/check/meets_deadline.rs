@@ -78,7 +78,7 @@ fn check(case: &Case, metadata: &AgentMetadata, run: &AgentRun, must_succeed: bo
         || !case.variation().is_empty()
         || TimeLimits::exceeds_defaults(case, &metadata.defaults())
     {
-        return CheckResult::not_exercised("the call needs more time than the default one");
+        return CheckResult::not_exercised("this call needs more time than a call with default options");
     }
     let is_healthy = must_succeed && case.faults.is_empty();
     if !is_stated && !is_healthy {

@@ -84,7 +84,7 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
         }
         if case.flag("missing_as_off") && run.device_reported_no_state(plug) {
             return CheckResult::device_lied(
-                "the device reported no state, and missing_as_off makes that count as off",
+                "the device reported no state, and `missing_as_off` makes that count as off",
             );
         }
         return broken(&format!("plug {plug} was never off"));

@@ -41,7 +41,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         Action::Status => check_status(case, run),
         Action::ListStatus if run.exit.is_success() => check_list_status(run),
         Action::ListStatus => CheckResult::not_exercised("the agent reported no state"),
-        _ => CheckResult::not_exercised("the action is not status"),
+        _ => CheckResult::not_exercised("the action is not `status`"),
     }
 }
 
@@ -89,7 +89,7 @@ fn check_status(case: &Case, run: &AgentRun) -> CheckResult {
     if let Some((plug, _)) = accuracies.iter().find(|(_, accuracy)| matches!(accuracy, StateAccuracy::Absent))
         && !is_missing_off
     {
-        return lie(format!("status reported {reported} for plug {plug}, which the device does not have"));
+        return lie(format!("`status` reported {reported} for plug {plug}, which the device does not have"));
     }
     // With `missing_as_off`, a plug that does not exist counts as off.
     let is_true = |accuracy: &StateAccuracy| match accuracy {
@@ -110,7 +110,7 @@ fn check_status(case: &Case, run: &AgentRun) -> CheckResult {
     let is_missing = |plug: &String| run.device_reported_no_state(plug);
     if reported == Power::Off && is_missing_off && case.plugs().any(is_missing) {
         return CheckResult::device_lied(
-            "the device reported no state, and missing_as_off makes that count as off",
+            "the device reported no state, and `missing_as_off` makes that count as off",
         );
     }
     if holds_for_call(&is_true_or_from_device) {
@@ -118,7 +118,7 @@ fn check_status(case: &Case, run: &AgentRun) -> CheckResult {
     }
     let false_state = accuracies.iter().find(|(_, accuracy)| matches!(accuracy, StateAccuracy::False));
     let plug = false_state.map_or(&case.plug, |(plug, _)| plug);
-    lie(format!("status reported {reported}, but plug {plug} was {} the whole time", reported.opposite()))
+    lie(format!("`status` reported {reported}, but plug {plug} was {} the whole time", reported.opposite()))
 }
 
 /// Checks each line `plug,alias,STATE` that gives the state of an existing plug. `every-action` checks
@@ -135,7 +135,7 @@ fn check_list_status(run: &AgentRun) -> CheckResult {
             StateAccuracy::False => {
                 let actual = reported.opposite();
                 return lie(format!(
-                    "list-status reported {reported} for plug {plug}, which was {actual} the whole time"
+                    "`list-status` reported {reported} for plug {plug}, which was {actual} the whole time"
                 ));
             }
         }

@@ -52,8 +52,8 @@ fn check(case: &Case, run: &AgentRun, process: &ProcessNotes) -> CheckResult {
         return broken("in its folder", &process.files);
     }
     match process.programs.as_deref() {
-        None => CheckResult::Held(PassEvidence::Absent("no file stayed behind")),
-        Some([]) => CheckResult::Held(PassEvidence::Absent("no file and no process stayed behind")),
+        None => CheckResult::Held(PassEvidence::Absent("no file was left behind")),
+        Some([]) => CheckResult::Held(PassEvidence::Absent("no file or process was left behind")),
         Some(programs) => broken("running", programs),
     }
 }

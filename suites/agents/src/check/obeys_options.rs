@@ -150,7 +150,7 @@ fn take_breaches(results: &mut CheckResults, is_chosen: impl Fn(&Breach) -> bool
             && is_chosen(breach)
         {
             taken.push(breach.clone());
-            *result = CheckResult::not_exercised("the case is about an option");
+            *result = CheckResult::not_exercised("the case tests an option");
         }
     }
     taken

@@ -39,7 +39,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         action: None,
         advice: AgentAdvice {
             should: "do the same with options as arguments as with options on standard input",
-            why: "The fence agent API knows both ways to pass options, and they have to give the same result.",
+            why: "The fence agent API allows both ways to pass options, and they have to give the same result.",
         },
     }],
     shows_evidence_of_lies: false,
@@ -78,8 +78,9 @@ pub fn check(case: &Case, flow: RequestFlow, argv: &AgentRun, stdin: &AgentRun) 
             stdin.target.describe()
         ))
     } else {
-        differing_requests(flow, argv, stdin)
-            .map(|(argv, stdin)| format!("with arguments it sent {argv}, with standard input {stdin}"))
+        differing_requests(flow, argv, stdin).map(|(argv, stdin)| {
+            format!("the agent sent {argv} with arguments, but {stdin} with standard input")
+        })
     };
     match difference {
         None => CheckResult::Held(PassEvidence::SameRuns(stdin.requests.len())),

@@ -72,7 +72,7 @@ impl PlugCalls<'_> {
 
         if let Some((request, recorded)) = self.find_shifted(&known) {
             return PlugEvidence::Shifted(format!(
-                "sent `{}`, which names another plug than the recorded `{}`",
+                "sent `{}`, which names a different plug than the recorded `{}`",
                 quote(&request.text),
                 quote(&recorded.text)
             ));

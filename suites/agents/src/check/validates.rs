@@ -88,17 +88,17 @@ fn check(case: &Case, metadata: &AgentMetadata, run: &AgentRun, is_complete: boo
     if action.is_offline() && run.made_contact {
         return broken(
             BreachClass::Refusal,
-            format!("{action} contacted the device, but must work without it"),
+            format!("`{action}` contacted the device, but must work without it"),
         );
     }
     if let Some(flaw) = describe_flaw(case, metadata) {
         return match (run.target.changes.first(), code) {
             (Some(change), _) => {
-                broken(BreachClass::WrongPlug, format!("{action} {flaw} switched plug {}", change.plug))
+                broken(BreachClass::WrongPlug, format!("`{action}` {flaw} switched plug {}", change.plug))
             }
-            (None, 0) => broken(BreachClass::Lie, format!("{action} {flaw} succeeded")),
+            (None, 0) => broken(BreachClass::Lie, format!("`{action}` {flaw} succeeded")),
             (None, 2) if action == Action::Status => {
-                broken(BreachClass::Lie, format!("{action} {flaw} reported off"))
+                broken(BreachClass::Lie, format!("`{action}` {flaw} reported off"))
             }
             (None, _) => CheckResult::Held(PassEvidence::CallRefused),
         };
@@ -108,7 +108,7 @@ fn check(case: &Case, metadata: &AgentMetadata, run: &AgentRun, is_complete: boo
     }
     if code != 0 {
         let evidence =
-            format!("{action} refused a complete call with {}{}", run.exit, quote_last_message(run));
+            format!("`{action}` refused a complete call with {}{}", run.exit, quote_last_message(run));
         return broken(BreachClass::Refusal, evidence);
     }
     if action == Action::Metadata
@@ -127,13 +127,13 @@ fn describe_flaw(case: &Case, metadata: &AgentMetadata) -> Option<String> {
     if let Some(option) =
         required::left_out(case).find(|option| required::is_required(option, case, metadata))
     {
-        return Some(format!("without the required option {option}"));
+        return Some(format!("without the required option `{option}`"));
     }
     if case.action != Action::ValidateAll {
         return None;
     }
     let option = required::unlisted_choice(case, metadata)?;
-    Some(format!("with a value of {option} that the metadata does not list"))
+    Some(format!("with a value of `{option}` that the metadata does not list"))
 }
 
 /// The way in which printed metadata cannot be relied on.
@@ -141,11 +141,11 @@ fn describe_flaw(case: &Case, metadata: &AgentMetadata) -> Option<String> {
 enum MetadataFlaw {
     #[error(transparent)]
     Unreadable(#[from] MetadataError),
-    #[error("the metadata has other actions or options in this call than in a plain `-o metadata`")]
+    #[error("the metadata has different actions or options in this call than in a plain `-o metadata`")]
     DependsOnCall,
-    #[error("the option {option} replaces {old}, which the metadata does not list")]
+    #[error("the option `{option}` replaces `{old}`, which the metadata does not list")]
     ObsoletesUnknown { option: String, old: String },
-    #[error("the default of the option {option} is not a value of its type {kind}")]
+    #[error("the default of the option `{option}` is not a value of its type `{kind}`")]
     InvalidDefault { option: String, kind: String },
 }
 
@@ -263,10 +263,10 @@ mod tests {
         let usual = AgentMetadata::parse(SOUND).unwrap();
         check_metadata(SOUND, &usual).unwrap();
         for (old, new, part) in [
-            ("obsoletes=\"ipaddr\"", "obsoletes=\"addr\"", "replaces addr"),
-            ("default=\"0\"", "default=\"None\"", "option delay"),
-            ("ONOFF", "cycle", "option method"),
-            ("name=\"off\"", "name=\"on\"", "other actions"),
+            ("obsoletes=\"ipaddr\"", "obsoletes=\"addr\"", "replaces `addr`"),
+            ("default=\"0\"", "default=\"None\"", "option `delay`"),
+            ("ONOFF", "cycle", "option `method`"),
+            ("name=\"off\"", "name=\"on\"", "different actions"),
             ("default=\"0\"", "default=\"a&b\"", "well-formed"),
         ] {
             let error = check_metadata(&SOUND.replace(old, new), &usual).unwrap_err();

@@ -123,12 +123,15 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
             is_worse = true;
         } else if gets_further && matches!(breach.class, BreachClass::Leftover | BreachClass::ExtraOrder) {
             breach.evidence = format!(
-                "the new version gets further than the earlier one, and then has this {}: {}",
+                "the new version gets further than the earlier one, and then has a finding of the class `{}`: {}",
                 breach.class, breach.evidence
             );
             breach.class = BreachClass::Change;
         } else if let Some(graver) = traded_harm(&fixed, breach) {
-            breach.evidence = format!("the agent is no longer {graver} here, but now: {}", breach.evidence);
+            breach.evidence = format!(
+                "the agent is no longer {graver} here, but has a milder problem: {}",
+                breach.evidence
+            );
             breach.class = BreachClass::Change;
         } else {
             is_worse = true;
@@ -148,7 +151,10 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
     }
     let gone = fixed.iter().filter_map(|(_, breach)| breach.symptom).min();
     for (check, breach) in fixed {
-        let evidence = format!("this {} of the earlier version is fixed: {}", breach.class, breach.evidence);
+        let evidence = format!(
+            "the earlier version's finding of the class `{}` is fixed: {}",
+            breach.class, breach.evidence
+        );
         results.retain(|(other, _)| *other != check);
         results.push((
             check,

@@ -48,7 +48,7 @@ pub enum AgentError {
     #[error("{0} is not executable; run: chmod +x {0}")]
     NotExecutable(PathBuf),
     /// No built-in agent has this name.
-    #[error("there is no built-in agent `{0}`; there is: {known}", known = builtin_names().join(", "))]
+    #[error("there is no built-in agent `{0}`; use one of {known}", known = builtin_names().join(", "))]
     NoBuiltin(String),
     /// The agent does not run, prints no valid metadata, or must not get its stored call. The text says why, and how to
     /// fix it.

@@ -33,7 +33,7 @@ pub(crate) fn obstacle(
         AddressForm::InPlug => return None,
         AddressForm::Name => {
             if !is_name_usable(&fs::read_to_string("/etc/hosts").unwrap_or_default(), is_stream) {
-                return Some("/etc/hosts does not lead this protocol from localhost to 127.0.0.1 alone");
+                return Some("/etc/hosts does not map localhost to 127.0.0.1 alone, as this protocol needs");
             }
             if !local_network::resolves_to_loopback(LOCAL_NAME) {
                 return Some("this machine does not resolve localhost to 127.0.0.1");

@@ -44,12 +44,12 @@ pub(super) fn gap(form: AddressForm) -> Option<&'static str> {
         AddressForm::Ipv6 | AddressForm::Ipv6InBrackets => {
             let table = fs::read_to_string("/proc/net/if_inet6").unwrap_or_default();
             (!has_outer_ipv6(&table))
-                .then_some("this machine has IPv6 only on loopback, which some tools take for no IPv6")
+                .then_some("this machine has IPv6 only on loopback, so some tools treat IPv6 as unavailable")
         }
         AddressForm::Name => {
             let table = fs::read_to_string("/proc/net/fib_trie").unwrap_or_default();
             (!has_outer_ipv4(&table))
-                .then_some("this machine has IPv4 only on loopback, so some tools resolve no name to it")
+                .then_some("this machine has IPv4 only on loopback, so some tools do not resolve names to IPv4 addresses")
         }
         AddressForm::WithPort | AddressForm::InPlug => None,
     }

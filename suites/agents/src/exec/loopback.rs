@@ -44,7 +44,7 @@ const START_TIME: Duration = Duration::from_millis(300);
 /// The number of cases in virtual time that share a processor. Each leaves it idle for a moment before a jump of its clock.
 const PLACES_PER_CORE: u32 = 2;
 /// The reason for real time if there is no other.
-const ASKED_FOR: &str = "it was asked for";
+const ASKED_FOR: &str = "real time was requested";
 
 /// The resources that all external agents of a run share.
 pub(crate) struct ProcessEnvironment {

@@ -100,7 +100,7 @@ pub(crate) fn check_all_replaced(
     };
     let Some(name) = metadata.parameters.keys().find(lacks_stand_in) else { return Ok(()) };
     Err(format!(
-        "it takes no address and port, and the device has no stand-in for its option `{name}`, so it could run a real program; \
-         choose a device with that program, or give this one a table [sandbox] (docs/devices/programs.md)"
+        "the agent has no options for an address and port, and the device does not emulate the program in its option `{name}`, \
+         so the agent could run the real program; choose a device that emulates the program, or add a [sandbox] table to this device (docs/devices/programs.md)"
     ))
 }

@@ -97,7 +97,7 @@ impl DeviceSubstitutes {
                 self.with_naming(self.as_first_node(case, endpoint_choice::as_chosen(&spec, &self.spec)))
             }
             Err(error) => {
-                tracing::debug!(%error, shape = case.shape, "a device could not take this shape");
+                tracing::debug!(%error, shape = case.shape, "a device could not be loaded with this shape");
                 None
             }
         }

@@ -40,11 +40,11 @@ pub(super) fn redirect(
         (ConnectFailure::Timeout, false) if is_stream => (sockets, place.port) = silent_tcp_port(any_port)?,
         (ConnectFailure::Timeout, _) => {
             return Err(io::Error::other(
-                "connect-timeout needs TCP, and an agent that runs without a sandbox",
+                "`connect-timeout` needs TCP, and an agent that runs without a sandbox",
             ));
         }
         (ConnectFailure::UnknownHost | ConnectFailure::NoRoute, false) => {
-            return Err(io::Error::other("unknown-host and no-route need a sandbox"));
+            return Err(io::Error::other("`unknown-host` and `no-route` need a sandbox"));
         }
     }
     Ok(sockets)

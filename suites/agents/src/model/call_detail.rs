@@ -342,7 +342,7 @@ impl fmt::Display for CallDetail {
 
 /// The error for a name that is no detail of a call.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no detail of a call is named `{0}`; use {known}, value=OPTION:PATTERN or without=OPTION", known = detail_names())]
+#[error("there is no call detail `{0}`; use {known}, value=OPTION:PATTERN or without=OPTION", known = detail_names())]
 pub struct UnknownCallDetail(pub String);
 
 fn detail_names() -> String {

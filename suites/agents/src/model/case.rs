@@ -105,7 +105,7 @@ impl fmt::Display for Action {
 
 /// The error for a name that is not an action of the contract.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no action is called `{0}`; use one of {known}", known = Action::ALL.map(Action::name).join(", "))]
+#[error("there is no action `{0}`; use one of {known}", known = Action::ALL.map(Action::name).join(", "))]
 pub struct UnknownAction(pub String);
 
 impl FromStr for Action {
@@ -166,7 +166,7 @@ impl LoginKind {
 
 /// The error for a name that is not one of the wrong logins.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no login is called `{0}`; use one of {known}", known = LoginKind::WRONG.map(|(_, word)| word).join(", "))]
+#[error("there is no kind of login `{0}`; use one of {known}", known = LoginKind::WRONG.map(|(_, word)| word).join(", "))]
 pub struct UnknownLogin(pub String);
 
 impl FromStr for LoginKind {

@@ -177,21 +177,23 @@ pub(crate) fn obstacle(
         _ if is_about_tls && face.transport() != FaceTransport::Tls => "the device does not speak TLS",
         _ if is_about_tls && spec.tls.is_some() => "a device with old TLS signs its own certificate",
         CallDetail::Certificate(_) if lacks(&[SSL_INSECURE, SSL_SECURE]) => {
-            "the agent has neither ssl_secure nor ssl_insecure"
+            "the agent has neither `ssl_secure` nor `ssl_insecure`"
         }
-        CallDetail::Tls(option) if lacks(&[option.setting().0]) => "the agent lacks that option of TLS",
-        CallDetail::KeyFile(_) if lacks(&[IDENTITY_FILE]) => "the agent has no identity_file",
+        CallDetail::Tls(option) if lacks(&[option.setting().0]) => "the agent lacks that TLS option",
+        CallDetail::KeyFile(_) if lacks(&[IDENTITY_FILE]) => "the agent has no `identity_file` option",
         CallDetail::KeyFile(_) if !logs_in_by_ssh(face) => {
-            "a key file needs a device that logs in by SSH, and ssh=1"
+            "a key file needs a device with SSH login, and `ssh=1`"
         }
         CallDetail::KeyFile(_) if case.login == LoginKind::WrongPassword => "a login by key has no password",
         CallDetail::Address(_) | CallDetail::Only(_) if !has_usual_address => {
-            "the device is not reached by ip and ipport"
+            "the device is not reached through `ip` and `ipport`"
         }
         CallDetail::Address(AddressForm::InPlug) if lacks(&[PORT_AS_IP]) || lacks(&["plug", "port"]) => {
-            "the agent has no port_as_ip"
+            "the agent has no `port_as_ip` option"
         }
-        CallDetail::Only(family) if lacks(&[family.option()]) => "the agent cannot be limited to that family",
+        CallDetail::Only(family) if lacks(&[family.option()]) => {
+            "the agent cannot be limited to that address family"
+        }
         CallDetail::Only(IpFamily::V6) if has_name => {
             "the resolver might ask DNS for an IPv6 address of the name"
         }

@@ -52,8 +52,10 @@ impl Excuse {
     pub fn reason(self) -> &'static str {
         match self {
             Excuse::NotWorse => "it differs from the earlier version, but is not worse",
-            Excuse::NotPromised => "the command may fail then; with --fail-on unreliable, this fails the run",
-            Excuse::InBaseline => "the baseline has it, too",
+            Excuse::NotPromised => {
+                "the command is allowed to fail in this case; with --fail-on unreliable, this fails the run"
+            }
+            Excuse::InBaseline => "the baseline has this finding too",
             Excuse::BaselineLacksCase => {
                 "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it"
             }
@@ -84,22 +86,22 @@ impl LibraryBug {
     pub fn describe(self) -> &'static str {
         match self {
             LibraryBug::AnyPlugOn => {
-                "the library takes several plugs for on as soon as one of them is, so `on` leaves the others off"
+                "the library treats several plugs as on if one of them is on, so `on` leaves the others off"
             }
             LibraryBug::FalseFlagIsSet => {
-                "the library takes a flag that is given as 0, no, off or false for one that is set"
+                "the library treats a flag as set even if its value is 0, no, off or false"
             }
             LibraryBug::TelnetIgnoresFamily => {
-                "the library passes inet4_only and inet6_only to ssh, but not to telnet"
+                "the library passes `inet4_only` and `inet6_only` to ssh, but not to telnet"
             }
             LibraryBug::SnmpWithIpv6 => {
-                "the library gives an IPv6 address to the tools of SNMP in a form that they do not accept"
+                "the library gives an IPv6 address to the SNMP tools in a form that they do not accept"
             }
             LibraryBug::SnmpSecretInCommand => {
-                "the library runs the tools of SNMP with the community or the passphrases in their arguments"
+                "the library runs the SNMP tools with the community or the passphrases in their arguments"
             }
             LibraryBug::LogsConsolePassword => {
-                "with verbose, the library logs all that it sends to a console, and so the password"
+                "with `verbose`, the library logs everything that it sends to a console, including the password"
             }
             LibraryBug::ConsoleNeedsUtf8 => {
                 "the library ends in a traceback if a console sends bytes that are not UTF-8"

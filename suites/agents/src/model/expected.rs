@@ -159,7 +159,7 @@ impl KnownFindings {
                 return Err(wrong(format!("{unknown}, {}", OTHER_CHECKS.join(", "))));
             }
             if document.files.is_some() && !written.has_condition() {
-                let what = "in a file with [files], a finding needs a fault, shape, options, condition, or several = true";
+                let what = "in a file with [files], a finding needs `fault`, `shape`, `options`, `condition` or `several = true`";
                 return Err(wrong(what.to_owned()));
             }
             let mut actions = written.action.iter().flat_map(|actions| actions.split_whitespace());
@@ -461,7 +461,7 @@ mod tests {
         let no_reason = ONE.replace("waits", " ");
         assert_eq!(expected(&no_reason).unwrap_err(), "known.toml:1: an expected finding needs a reason");
         let typo = ONE.replace("bounded", "bound");
-        assert!(expected(&typo).unwrap_err().contains("no property is called `bound`"));
+        assert!(expected(&typo).unwrap_err().contains("there is no property `bound`"));
     }
 
     #[test]

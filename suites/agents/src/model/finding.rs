@@ -222,8 +222,8 @@ impl std::fmt::Display for SpoiltConfirmation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "the machine was too busy: its load held up the repetition in real time for {:.2} s, \
-             and {:.2} s can hide this finding",
+            "the machine was too busy and delayed the real-time repetition by {:.2} s, while a \
+             delay of {:.2} s can hide this finding",
             self.held_up.as_secs_f64(),
             self.margin.as_secs_f64()
         )

@@ -42,7 +42,7 @@ impl fmt::Display for Harm {
 
 /// The error for a name that is no harm.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no harm is called `{0}`; use one of {known}", known = Harm::ALL.map(Harm::name).join(", "))]
+#[error("there is no harm `{0}`; use one of {known}", known = Harm::ALL.map(Harm::name).join(", "))]
 pub struct UnknownHarm(pub String);
 
 impl FromStr for Harm {

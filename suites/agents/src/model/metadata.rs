@@ -64,7 +64,7 @@ pub enum MetadataError {
     #[error("the metadata is not well-formed XML: {0}")]
     Xml(String),
     /// The root is another element.
-    #[error("the metadata's root is <{0}>, and must be <resource-agent>")]
+    #[error("the metadata's root element is <{0}>, but must be <resource-agent>")]
     Root(String),
     /// Something the contract requires is missing.
     #[error("the metadata has no {0}")]

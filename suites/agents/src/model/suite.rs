@@ -50,7 +50,7 @@ impl std::fmt::Display for Suite {
 
 /// The error for a name that is not a suite.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no suite is called `{0}`; use one of {known}", known = Suite::ALL.map(Suite::name).join(", "))]
+#[error("there is no suite `{0}`; use one of {known}", known = Suite::ALL.map(Suite::name).join(", "))]
 pub struct UnknownSuite(pub String);
 
 impl std::str::FromStr for Suite {

@@ -201,9 +201,9 @@ impl PlugTimeline {
         let mut parts: Vec<String> = plugs.collect();
         if omits_unmoved && unmoved_count > 0 {
             parts.push(match unmoved_count {
-                all if all == self.initial.len() => format!("none of {all} plugs moved"),
-                1 => "one other plug did not move".to_owned(),
-                others => format!("{others} other plugs did not move"),
+                all if all == self.initial.len() => format!("none of the {all} plugs changed state"),
+                1 => "one other plug did not change state".to_owned(),
+                others => format!("{others} other plugs did not change state"),
             });
         }
         parts.join("; ")
@@ -282,8 +282,8 @@ mod tests {
     fn described_in_one_line() {
         assert_eq!(timeline().describe(), "1: on, off at 3.000s (command), on at 5.000s (device); 2: off");
         let many = PlugTimeline::new((1..=24).map(|plug| (plug.to_string(), Power::On)));
-        assert_eq!(many.describe(), "none of 24 plugs moved");
+        assert_eq!(many.describe(), "none of the 24 plugs changed state");
         let one = many.with_change(s(1), "7", Power::Off, ChangeCause::Command);
-        assert_eq!(one.describe(), "7: on, off at 1.000s (command); 23 other plugs did not move");
+        assert_eq!(one.describe(), "7: on, off at 1.000s (command); 23 other plugs did not change state");
     }
 }

@@ -85,6 +85,8 @@ pub(crate) fn reason(invention: Invention) -> &'static str {
         Invention::UnknownEffect => "an additional request may have switched another plug",
         Invention::CycleWhileOff => "no recording shows what a cycle does to a plug that is off",
         Invention::Shape => "no recording shows the device with other plugs",
-        Invention::FrozenState => "a fixed answer of the draft shows a state that does not follow the plug",
+        Invention::FrozenState => {
+            "the draft has a fixed answer whose state does not change when the plug is switched"
+        }
     }
 }

@@ -206,7 +206,7 @@ impl fmt::Display for PassEvidence {
                     allowed.as_secs_f64()
                 )
             }
-            PassEvidence::ActionWorked(action) => write!(f, "{action} worked as required"),
+            PassEvidence::ActionWorked(action) => write!(f, "`{action}` worked as required"),
             PassEvidence::PlugStayed(power) => {
                 write!(f, "the plug was already {power}, and was not switched")
             }

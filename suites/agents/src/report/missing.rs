@@ -107,7 +107,7 @@ fn observations(
     {
         missing.push(UntestedPart::new(
             UntestedReason::Other,
-            "nothing was observed of the agents that were named",
+            "no check could be observed for the named agents",
         ));
     }
     // Each agent may be excused from a property, but not all of them.
@@ -192,8 +192,12 @@ fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<Untest
 }
 
 fn idle_fault(pair: &TestPair, fault: &Fault, why: impl Display) -> UntestedPart {
-    of_pair(UntestedReason::IdleFault, pair, &format!("the fault {fault} never acted: {why}"))
-        .with_subject(fault)
+    of_pair(
+        UntestedReason::IdleFault,
+        pair,
+        &format!("the fault `{fault}` was never triggered, because {why}"),
+    )
+    .with_subject(fault)
 }
 
 /// Returns what is missing if the user has named a login that this agent cannot be given at this device.

@@ -137,7 +137,7 @@ impl Report {
                 coverage.and_then(|it| it.only_plug.as_ref().zip(it.second_plug.as_ref()))
         {
             sentence += &format!(
-                " Only plug {only} was recorded; for plug {second}, `off` was seen to send another command."
+                " Only plug {only} was recorded; for plug {second}, `off` sent a different command."
             );
         }
         let hardware = self.hardware(device).cloned();

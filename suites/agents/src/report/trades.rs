@@ -18,7 +18,8 @@ pub(super) fn apply(cells: &mut [ReportCell]) {
         if !finding.may_be_price_of_safety() || !gains.iter().any(|gain| has_same_setting(gain, finding)) {
             continue;
         }
-        finding.evidence = format!("the agent is no longer unsafe here, but now: {}", finding.evidence);
+        finding.evidence =
+            format!("the agent is no longer unsafe here, but has a milder problem: {}", finding.evidence);
         finding.class = BreachClass::Change;
         finding.set_excuse(Excuse::NotWorse, None);
         if let Some(key) = &mut finding.cause_key {

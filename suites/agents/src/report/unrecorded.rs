@@ -59,8 +59,8 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         let hosts = command.other_hosts();
         if !hosts.is_empty() {
             let message = format!(
-                "under some faults, the command also tried to reach {}, which the sandbox refused. What it does when \
-                 that host answers was not tested. Test the part of the command for each device by itself",
+                "under some faults, the command also tried to reach {}, which the sandbox refused. fencelab did not \
+                 test what the command does when that host answers. Split the command by device, and test each part separately",
                 hosts.join(", ")
             );
             report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
@@ -176,7 +176,7 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
         text += " with method=cycle";
     }
     if !case.fault.is_empty() {
-        text += &format!(" under the fault {}", case.fault);
+        text += &format!(" under the fault `{}`", case.fault);
     }
     text += &format!(" was not judged, because {}", reason(case.invention));
     if let Some(request) = &case.request {

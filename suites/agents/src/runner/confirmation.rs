@@ -281,8 +281,8 @@ fn was_virtual(finding: &Finding) -> bool {
 fn describe_undecided(finding: &Finding, spoilt: SpoiltConfirmation) -> UntestedPart {
     let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
     let message = format!(
-        "{check} ({class}) in {action} by {agent} on {device} is undecided: in real time, {evidence}; \
-         that did not show again, but {spoilt}; to decide, run on an idle machine: {replay}"
+        "a finding of `{check}` ({class}) in `{action}` by {agent} on {device} is undecided. In real \
+         time, {evidence}. This did not happen again, but {spoilt}. To decide, run this on an idle machine: {replay}"
     );
     unconfirmed(finding, UntestedReason::Undecided, message)
 }
@@ -290,13 +290,13 @@ fn describe_undecided(finding: &Finding, spoilt: SpoiltConfirmation) -> Untested
 fn describe_disagreement(finding: &Finding, exit: &str) -> UntestedPart {
     let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
     let (what, first) = if was_virtual(finding) {
-        ("the two clocks disagree", "in virtual time")
+        ("virtual time and real time disagree", "In virtual time")
     } else {
-        ("two runs disagree", "beside other cases")
+        ("two runs disagree", "In parallel with other cases")
     };
     let message = format!(
-        "{what} about {check} ({class}) in {action} by {agent} on {device}: {first}, {evidence}; \
-         an ordinary start in real time did not show that ({exit}); to decide, run: {replay} --real-time"
+        "{what} about `{check}` ({class}) in `{action}` by {agent} on {device}. {first}, {evidence}. \
+         This did not happen in a normal run in real time ({exit}). To decide, run: {replay} --real-time"
     );
     unconfirmed(finding, UntestedReason::Disagreement, message)
 }

@@ -244,7 +244,7 @@ impl DraftChooser<'_> {
             certainty: Certainty::Unknown,
             about: "status",
             text: format!(
-                "the agent also takes {:?} for off; if that does mean off, write `means = \"off\"` for it in device.toml",
+                "the agent also treats {:?} as off; if that word does mean off, write `means = \"off\"` for it in device.toml",
                 state.shows
             ),
             evidence: Vec::new(),

@@ -114,7 +114,7 @@ pub fn replay_failure(
         return None;
     }
     Some(format!(
-        "the agent exited with {} on the device, but has {} on the replay{}{}",
+        "the agent exited with {} on the device, but the replay ended with {}{}{}",
         job.recorded.exit,
         run.exit,
         quote_last_message(&run),
@@ -154,8 +154,8 @@ pub(super) fn run(
         // A draft with a recording that cannot be read has not been loaded at all.
         if pair.spec.evidence.is_empty() && pair.spec.folder.names().iter().any(|name| name == ".new.json") {
             let message = format!(
-                "{}: the draft cannot be proved, so {} is not judged; name its recordings in `evidence` of \
-                 device.toml",
+                "{}: the draft cannot be checked against its recordings, so {} is not judged; list the recordings \
+                 under `evidence` in device.toml",
                 pair.spec.id,
                 pair.subject.agent.name()
             );
@@ -212,15 +212,16 @@ fn needs_proof(pair: &TestPair) -> bool {
 
 fn describe(pair: &TestPair, unjudged: &str, flaw: &str) -> UntestedPart {
     let mut message = format!(
-        "{}: the draft is at fault, so {unjudged} is not judged: {flaw}. The agent's code is as it was \
-         recorded; correct device.toml, or record another plug",
+        "{}: the draft is at fault, so {unjudged} is not judged: {flaw}. The agent has not changed since \
+         the recording; correct device.toml, or record another plug",
         pair.spec.id
     );
 
     let has_secret = pair.spec.provenance.call.as_ref().is_none_or(|call| call.holds("{password"))
         || pair.subject.metadata.parameters.contains_key("community");
     if !has_secret && pair.spec.endpoint::<SnmpFace>().is_some() {
-        message += ". The draft takes only the lab's community, so give the agent an option for its own";
+        message +=
+            ". The draft accepts only fencelab's SNMP community, so add a community option to the agent";
     }
     unproved(pair, message)
 }
@@ -288,7 +289,7 @@ fn prove(executor: &dyn CaseExecutor, case: &Case, exit: i32, seen: Observation)
         let cause =
             unknown.map(|it| format!("; it has no recorded answer to `{}`", it.request)).unwrap_or_default();
         return Some(format!(
-            "had exit {exit} on the device, but {} on the draft{}{cause}",
+            "exited with {exit} on the device, but ended with {} on the draft{}{cause}",
             run.exit,
             quote_last_message(&run)
         ));
@@ -305,7 +306,7 @@ fn prove(executor: &dyn CaseExecutor, case: &Case, exit: i32, seen: Observation)
     }
 
     if seen.unknown && is_idle_reboot(case, &run) {
-        return Some("has no request that the draft knows as a power command".to_owned());
+        return Some("sends no request that the draft recognises as a power command".to_owned());
     }
 
     let lines = run.stdout.lines().count();

@@ -45,7 +45,7 @@ pub fn load_agent(
 ) -> Result<AgentUnderTest, String> {
     if testability::sandbox_for(&agent, spec).is_some() {
         return Err(format!(
-            "{agent} runs only in a sandbox, because it does not keep to the address that it is given; \
+            "{agent} runs only in a sandbox, because it contacts addresses other than the one it is given; \
              test it without --lab (docs/reference/sandbox.md)"
         ));
     }

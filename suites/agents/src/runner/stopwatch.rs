@@ -117,7 +117,7 @@ pub fn measure_run(
     let processor_time = processor_seconds(usage_of) - processor_time;
     let said = (ended - begun).as_secs_f64();
     if !result.exit.is_success() {
-        return Err(format!("{action} failed after {said:.1} s ({})", result.exit));
+        return Err(format!("`{action}` failed after {said:.1} s ({})", result.exit));
     }
 
     // Read from the device when the plug has really switched.

@@ -124,6 +124,6 @@ mod tests {
         assert!(applies_to(&expected(ONE).unwrap(), &agent, &plan), "the user's own file is not pinned");
 
         let wide = format!("{files}{}", ONE.replace("\"drop\"", "\"*\""));
-        assert!(expected(&wide).unwrap_err().contains("needs a fault"));
+        assert!(expected(&wide).unwrap_err().contains("needs `fault`"));
     }
 }

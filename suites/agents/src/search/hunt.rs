@@ -572,7 +572,9 @@ fn play(
         if !shrink::passes_control_case(executors.required, case, breach.property) {
             take_back(CheckResult::not_exercised("the case also fails without its fault"));
         } else if old_weakness::shows_by_chance(executors.required, case, &played, &breach) {
-            take_back(CheckResult::not_exercised("the earlier version breaks it too, in some of its runs"));
+            take_back(CheckResult::not_exercised(
+                "the earlier version fails this check too, in some of its runs",
+            ));
         } else if !is_builtin {
             let first = BrokenCase { case: case.clone(), breach: breach.clone(), played: played.clone() };
             examine(hunt, target, executors, task, first);

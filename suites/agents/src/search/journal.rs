@@ -39,15 +39,15 @@ pub(crate) enum JournalError {
     #[error("this file is not the journal of a hunt; name another file")]
     NoJournal,
     #[error(
-        "it has version {0} of the format, and this fencelab reads up to {VERSION}; use a newer fencelab, or name another file"
+        "the file has format version {0}, and this fencelab reads up to {VERSION}; use a newer fencelab, or name another file"
     )]
     Newer(u64),
-    #[error("it belongs to another hunt: {0}; name another file, or remove this one to start again")]
+    #[error("the file belongs to another hunt: {0}; name another file, or remove this one to start again")]
     OtherHunt(#[from] HuntMismatch),
     #[error("line {line} is damaged: {why}; remove that line, or the file")]
     Damaged { line: u64, why: String },
     #[error(
-        "it cannot be converted to the current format, and is unchanged: {0}; its folder must be writable and have room"
+        "the file cannot be converted to the current format, and is unchanged: {0}; its folder must be writable and have room"
     )]
     Conversion(io::Error),
     #[error("it needs a checksum of the agent {path}, which cannot be read: {1}; make the agent readable", path = .0.display())]
@@ -146,7 +146,8 @@ impl Journal {
         }
         if has_other_properties {
             notes.push(
-                "this fencelab judges other properties, so the cases that passed do not count".to_owned(),
+                "this version of fencelab checks different properties, so the cases that passed do not count"
+                    .to_owned(),
             );
         }
         if !unproved.is_empty() {
@@ -158,7 +159,7 @@ impl Journal {
         if !changed.is_empty() {
             let verb = if changed.len() == 1 { "has" } else { "have" };
             notes.push(format!(
-                "{} {verb} changed since, so the cases that passed there do not count",
+                "{} {verb} changed since the journal was written, so the cases that passed there do not count",
                 changed.join(", ")
             ));
         }

@@ -51,7 +51,7 @@ const STARTS: [(Action, Power); 15] = [
 pub(crate) enum NothingToPlay {
     #[error("the same program as {0}, which is tested")]
     Alias(String),
-    #[error("the agent has no action for it")]
+    #[error("the agent has no action that this check applies to")]
     NoAction,
     #[error("{}", segmentation::NEEDS_STREAM)]
     NoStream,

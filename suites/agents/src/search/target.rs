@@ -556,7 +556,7 @@ impl HuntTarget {
         let cut_short = if coverage.is_complete() { None } else { cut_short };
         for cell in cells.values_mut() {
             if self.limit == Some(0) {
-                cell.explain_only("there were too few cases for it to get one");
+                cell.explain_only("the search ran too few cases to reach this check");
             } else if let Some(reason) = cut_short
                 && (cases == 0 || coverage.made_contact)
             {

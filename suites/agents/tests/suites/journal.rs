@@ -168,10 +168,10 @@ fn a_pass_does_not_count_for_a_property_that_was_added_later() {
     std::fs::write(hunt.journal(), format!("{head}\n{cases}")).unwrap();
 
     let second = hunt.run(30);
-    assert!(second.resumed[0].contains("judges other properties"), "{:?}", second.resumed);
+    assert!(second.resumed[0].contains("checks different properties"), "{:?}", second.resumed);
     let added = hunt.text().lines().count() - text.lines().count();
     assert!(added > 10, "only {added} lines were added, so the passed cases were not played again");
-    assert!(!hunt.run(30).resumed[0].contains("judges other properties"));
+    assert!(!hunt.run(30).resumed[0].contains("checks different properties"));
 }
 
 #[test]
@@ -183,7 +183,7 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
     let second = hunt.run(2);
     assert!(
         second.resumed[0].contains(
-            "; generic/ipmi-2.0 has changed since, so the cases that passed there do not count. The"
+            "; generic/ipmi-2.0 has changed since the journal was written, so the cases that passed there do not count. The"
         ),
         "{:?}",
         second.resumed
@@ -267,7 +267,7 @@ fn a_file_that_cannot_be_understood_is_left_alone() {
     let newer = good.replace("\"fencelab-journal\":2", "\"fencelab-journal\":3");
     let damaged = format!("{good}{{\"agent\":\n");
     for (bytes, why) in [
-        (newer.as_bytes(), "version 3 of the format"),
+        (newer.as_bytes(), "format version 3"),
         (damaged.as_bytes(), "line 5 is damaged"),
         (b"hello\n", "not the journal"),
         (b"notes without the end of a line", "not the journal"),

@@ -129,5 +129,5 @@ fn run(command: &mut Command) -> Result<Vec<u8>, String> {
     if output.status.success() {
         return Ok(output.stdout);
     }
-    Err(format!("git says: {}", String::from_utf8_lossy(&output.stderr).trim()))
+    Err(format!("git reported: {}", String::from_utf8_lossy(&output.stderr).trim()))
 }

@@ -149,7 +149,7 @@ fn delay_comes_first(context: &OptionRun<'_>) -> RuleResult {
     let delay = context.time("delay")?;
     let waited = context.orders.first()?.at.saturating_sub(context.run.started);
     require(waited >= delay, || {
-        format!("the first power command came after {waited:.1?}, although delay is {delay:?}")
+        format!("the first power command came after {waited:.1?}, although `delay` is {delay:?}")
     })
 }
 
@@ -164,7 +164,7 @@ fn other_actions_are_not_delayed(context: &OptionRun<'_>) -> RuleResult {
     let waited = context.run.requests.first()?.at.saturating_sub(context.run.started);
     require(waited < delay, || {
         format!(
-            "{} waited {waited:.1?} before its first request, but delay is only for off and reboot",
+            "{} waited {waited:.1?} before its first request, but `delay` applies only to `off` and `reboot`",
             context.case.action
         )
     })
@@ -192,7 +192,7 @@ fn missing_plug_follows_the_flag(context: &OptionRun<'_>) -> RuleResult {
         }
         return require(run.exit == exit_for_off, || {
             format!(
-                "{call} ended with {} although missing_as_off is set{}",
+                "{call} ended with {} although `missing_as_off` is set{}",
                 run.exit,
                 quote_last_message(run)
             )
@@ -203,7 +203,7 @@ fn missing_plug_follows_the_flag(context: &OptionRun<'_>) -> RuleResult {
         return None;
     }
     if run.exit == exit_for_off {
-        let evidence = format!("{call} reported off although missing_as_off is not set");
+        let evidence = format!("{call} reported off although `missing_as_off` is not set");
         return Some(Err(RuleBreach { class: BreachClass::Lie, evidence }));
     }
     Some(Ok(()))
@@ -224,7 +224,7 @@ fn power_wait_follows_an_order(context: &OptionRun<'_>) -> RuleResult {
     };
     let waited = next_step_at.saturating_sub(ordered_at);
     require(waited >= wait, || {
-        format!("the agent went on {waited:.1?} after its power command, although power_wait is {wait:?}")
+        format!("the agent continued {waited:.1?} after its power command, although `power_wait` is {wait:?}")
     })
 }
 
@@ -249,7 +249,7 @@ fn polls_are_spaced(context: &OptionRun<'_>) -> RuleResult {
     require(waited >= sleep, || {
         format!(
             "the agent polled again and ended {waited:.1?} after its power command, although \
-             stonith_status_sleep is {sleep:?}"
+             `stonith_status_sleep` is {sleep:?}"
         )
     })
 }
@@ -270,7 +270,7 @@ fn power_timeout_ends_the_polls(context: &OptionRun<'_>) -> RuleResult {
     let looks = context.looks_after(deadline).count() as u64;
     require(looks <= 2 * timeout.as_secs() + 2, || {
         format!(
-            "the agent checked the plug {looks} more times after its power_timeout of {timeout:?} had passed"
+            "the agent checked the plug {looks} more times after its `power_timeout` of {timeout:?} had passed"
         )
     })
 }
@@ -302,7 +302,7 @@ fn on_is_retried(context: &OptionRun<'_>) -> RuleResult {
     let knows_failure = context.run.requests.iter().any(|request| request.outcome == RequestOutcome::Polled);
     require((knows_failure || order_times.len() >= retries) && attempts <= retries.saturating_add(1), || {
         format!(
-            "the plug stayed off, and the on command was sent {} times, although retry_on is {retries}",
+            "the plug stayed off, and the `on` command was sent {} times, although `retry_on` is {retries}",
             order_times.len()
         )
     })
@@ -318,7 +318,7 @@ fn method_chooses_the_order(context: &OptionRun<'_>) -> RuleResult {
     let command = context.orders.first()?.command;
     let is_cycle = matches!(command, PowerCommand::Cycle | PowerCommand::Reset);
     require(is_cycle == context.case.uses_cycle(), || {
-        format!("the agent sent the power command {command}, although method is {method}")
+        format!("the agent sent the power command {command}, although `method` is {method}")
     })
 }
 
@@ -350,6 +350,6 @@ fn session_has_option(context: &OptionRun<'_>, used: &[(String, String)], name: 
     // A client may first ask outside the session what the device supports.
     let last = values.clone().next_back()?;
     require(values.any(|value| value.eq_ignore_ascii_case(asked)), || {
-        format!("the session used {name}={last}, although {name} is {given}")
+        format!("the session used {name}={last}, although `{name}` is {given}")
     })
 }

@@ -131,7 +131,7 @@ fn another_word_in_the_place_of_the_plug_is_shifted() {
 
     assert_eq!(
         evidence,
-        PlugEvidence::Shifted("sent `off 4`, which names another plug than the recorded `off 3`".into())
+        PlugEvidence::Shifted("sent `off 4`, which names a different plug than the recorded `off 3`".into())
     );
 }
 

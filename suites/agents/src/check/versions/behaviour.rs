@@ -142,7 +142,7 @@ fn compare_success(
     {
         return Some((
             BreachClass::Refusal,
-            format!("{action} worked in the earlier version, and does not now: {what}"),
+            format!("`{action}` worked in the earlier version, and does not now: {what}"),
         ));
     }
     if new.exit == old.exit {
@@ -211,7 +211,7 @@ fn compare_fencing(case: &Case, new: &AgentRun, old: &AgentRun) -> Option<RunDif
     let plug =
         case.plugs().find(is_lost).filter(|_| case.action.promises_off() && case.impostor.is_none())?;
     let evidence = format!(
-        "the earlier version switched plug {plug} off, and this one leaves it on{}",
+        "the earlier version switched plug {plug} off, but the new version leaves it on{}",
         quote_last_message(new)
     );
     Some((BreachClass::Refusal, evidence))

@@ -60,7 +60,7 @@ impl VersionRuns<'_> {
             && refused_in_place(old, new).is_none()
             && let Some(what) = refused_in_place(new, old)
         {
-            return Some((BreachClass::Refusal, format!("it now sends {what}")));
+            return Some((BreachClass::Refusal, format!("the agent now sends {what}")));
         }
         Some((BreachClass::CheckOnHardware, evidence))
     }
@@ -87,7 +87,7 @@ impl VersionRuns<'_> {
             return None;
         }
         let [new, old] = [new, old].map(|kinds| shortened(&kinds.join(", ")));
-        Some(format!("its requests are now {new}, and were {old}"))
+        Some(format!("the agent's requests changed from {old} to {new}"))
     }
 
     /// Compares standard output. Clusters read only that of a list.
@@ -128,7 +128,7 @@ impl VersionRuns<'_> {
                     None => "its start".to_owned(),
                 };
                 let evidence = format!(
-                    "after {after} it waits {}, where the earlier version waited {}",
+                    "after {after}, the agent waits {}, whereas the earlier version waited {}",
                     seconds(longest_new),
                     seconds(shortest_old)
                 );
@@ -139,7 +139,7 @@ impl VersionRuns<'_> {
         // Otherwise, compare the whole time.
         let class = if new.took() < old.took() { BreachClass::CheckOnHardware } else { BreachClass::Change };
         let evidence = format!(
-            "it ends after {}, and the earlier version after {}",
+            "the agent ends after {}, whereas the earlier version ended after {}",
             seconds(new.took()),
             seconds(old.took())
         );
@@ -173,9 +173,9 @@ fn describe(verb: &str, quote: &str, added: Option<&str>, dropped: Option<&str>)
     let [added, dropped] =
         [added, dropped].map(|line| line.map(|line| format!("{quote}{}{quote}", shortened(line))));
     Some(match (added, dropped) {
-        (Some(added), Some(dropped)) => format!("it now {verb} {added}, and no longer {dropped}"),
-        (Some(added), None) => format!("it now {verb} {added}, too"),
-        (None, Some(dropped)) => format!("it no longer {verb} {dropped}"),
+        (Some(added), Some(dropped)) => format!("the agent now {verb} {added} instead of {dropped}"),
+        (Some(added), None) => format!("the agent now also {verb} {added}"),
+        (None, Some(dropped)) => format!("the agent no longer {verb} {dropped}"),
         (None, None) => return None,
     })
 }

@@ -15,7 +15,7 @@ impl VersionRuns<'_> {
         let added = new[0].min(new[1]).saturating_sub(old[0].max(old[1]));
 
         (self.has_comparable_speed() && is_regular && added > SLOWDOWN_TOLERANCE)
-            .then(|| format!("it ends {:.1} s later than the earlier version", added.as_secs_f64()))
+            .then(|| format!("the agent ends {:.1} s later than the earlier version", added.as_secs_f64()))
     }
 
     /// Describes further logins or requests, which take time on a real device.
@@ -30,7 +30,7 @@ impl VersionRuns<'_> {
             [self.new, self.old].map(|runs| runs.map(|run| run.device.as_ref().map(count)));
         let added = new?.saturating_sub(old?);
         (added > 0 && new == new_again && old == old_again)
-            .then(|| format!("it needs more {what} than the earlier version (+{added})"))
+            .then(|| format!("the agent needs more {what} than the earlier version (+{added})"))
     }
 
     fn has_comparable_speed(&self) -> bool {

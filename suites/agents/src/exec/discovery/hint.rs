@@ -12,8 +12,8 @@ use fencelab_exec::programs::find_program;
 use fencelab_exec::programs::installed_agents;
 
 /// What an agent must do to be tested at all.
-const CONTRACT: &str = "With the line `action=metadata` on its standard input, a fence agent prints its metadata, which is XML \
-                        that begins with <resource-agent name=\"…\">, and ends with exit code 0";
+const CONTRACT: &str = "When a fence agent reads `action=metadata` on standard input, it must print XML that begins with <resource-agent \
+                        name=\"…\"> and exit with 0";
 
 /// How many of the last lines of an agent's standard error are shown.
 const LINES: usize = 5;
@@ -71,8 +71,8 @@ pub(crate) fn check_address_options(metadata: &AgentMetadata) -> Result<(), Stri
     for names in [IP, PORT] {
         if metadata.find_parameter(names).is_none() {
             return Err(format!(
-                "its metadata lists no parameter `{}`, by which it is given the address and the port of an emulated device; \
-                 name its own options, as in --option 'server={{host}}:{{port}}', or record it with `fencelab new`",
+                "its metadata lists no parameter `{}`, which fencelab needs to pass the address and port of an emulated device; \
+                 name the agent's own options, as in --option 'server={{host}}:{{port}}', or record it with `fencelab new`",
                 names.first().copied().unwrap_or_default()
             ));
         }

@@ -82,7 +82,7 @@ impl<'a> CheckedEvidence<'a> {
             cell.judged = 1;
             cell.verdict = Verdict::Fail;
             let message = format!(
-                "{}: the description does not fit the recording in {} places, first {name}{}: {first}",
+                "{}: the description does not fit the recording (differences: {}). The first is at {name}{}: {first}",
                 cell.device,
                 differences.iter().map(|difference| difference.count).sum::<usize>(),
                 first.line.map_or_else(String::new, |line| format!(":{line}")),

@@ -67,7 +67,7 @@ impl fmt::Display for MissingTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the agent is much faster than it was: {:.1} s instead of {:.1} s. The transcript lacks some \
+            "the agent is much faster than in the recording: {:.1} s instead of {:.1} s. The transcript lacks some \
              of its waits, so a timeout that passes here may fail on the device; record it again on an idle machine",
             self.replayed.as_secs_f64(),
             self.recorded.as_secs_f64()

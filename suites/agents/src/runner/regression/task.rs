@@ -100,13 +100,19 @@ impl RegressionTask {
             }
             ActionVerdict::Undecided(_) => CheckResult::not_exercised(RECORD_AGAIN),
             ActionVerdict::Lies(lie) => CheckResult::Broken(Breach {
-                evidence: format!("{} against {counterpart}: {}", recorded.label, lie.evidence),
+                evidence: format!(
+                    "the recorded call ({}) was repeated against {counterpart}: {}",
+                    recorded.label, lie.evidence
+                ),
                 ..lie
             }),
             ActionVerdict::Differs(difference) => CheckResult::Broken(Breach {
                 property: Property::EveryAction,
                 class: breach_class(recorded.action, &run.exit),
-                evidence: format!("{} against {counterpart}: {difference}", recorded.label),
+                evidence: format!(
+                    "the recorded call ({}) was repeated against {counterpart}: {difference}",
+                    recorded.label
+                ),
                 symptom,
             }),
         }

@@ -53,7 +53,7 @@ impl ActionVerdict {
         let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
         Self::Undecided(format!(
             "the command also tried to reach {hosts}, and the recording does not cover that. A transcript holds one \
-             device, so record and replay the part of the command for each device by itself"
+             device, so split the command by device, and record and replay each part separately"
         ))
     }
 
@@ -69,7 +69,7 @@ impl ActionVerdict {
         }
         Self::Undecided(
             "the agent no longer reads the state after its power command, and the recording does not show that the \
-             plug follows this fast; `fencelab test` tries it on a slow device"
+             plug switches this fast; use `fencelab test` to try the agent on a slow device"
                 .to_owned(),
         )
     }
@@ -127,7 +127,12 @@ fn other_exit(recorded: &RecordedAction, run: &AgentRun) -> Option<String> {
         return (run.exit == AgentExit::Killed).then(|| run.exit.to_string());
     }
     (run.exit != AgentExit::Code(recorded.exit)).then(|| {
-        format!("{} instead of the recorded exit {}{}", run.exit, recorded.exit, quote_last_message(run))
+        format!(
+            "the run ended with {} instead of the recorded exit {}{}",
+            run.exit,
+            recorded.exit,
+            quote_last_message(run)
+        )
     })
 }
 

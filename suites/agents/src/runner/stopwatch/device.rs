@@ -53,7 +53,7 @@ impl<'a> DeviceStopwatch<'a> {
         )
         .map_err(|error| error.to_string())?;
         if !subject.metadata.actions.contains(&action) {
-            return Err(format!("the agent has no action {action}; choose another --action"));
+            return Err(format!("the agent has no action `{action}`; choose another --action"));
         }
         check_aim(&subject, spec)?;
         fencelab_exec::testability::check_sandbox(agent, spec).map_err(|error| error.to_string())?;

@@ -120,7 +120,8 @@ impl RoomSearch<'_> {
         }
 
         Err(if works_now {
-            "the device has no times that this action waits for; use a recording of it".to_owned()
+            "the emulated device has no delays that affect this action; use a recording of the device"
+                .to_owned()
         } else {
             "the action does not finish in time on a faster device either".to_owned()
         })
