@@ -38,16 +38,16 @@ pub struct ReplayDraft {
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ReplayDraftError {
     /// No `off` has succeeded.
-    #[error("no recording has an `off` that succeeded")]
+    #[error("none of the recordings shows a successful `off`")]
     NoOff,
     /// They have several protocols, or one without a replay.
-    #[error("the recordings have different protocols, or one that cannot be replayed")]
+    #[error("the recordings use different protocols, or a protocol that cannot be replayed")]
     Protocol,
     /// Each request of this action is also one of an action that only reads.
-    #[error("`{0}` sent no request that `status` does not send too, so its power command is not known")]
+    #[error("`{0}` sent only requests that `status` also sends, so its power command is not known")]
     NoCommand(Power),
     /// Only an agent that reads the state can show that the command is a toggle.
-    #[error("`off` and `on` sent the same requests, and no answer shows that the plug has followed both")]
+    #[error("`off` and `on` sent the same requests, and no answer shows that both actions switched the plug")]
     SameCommand,
     /// The agent has reported two powers for the same answers, or only one was recorded.
     #[error("no recorded answer to `status` differs between on and off")]
@@ -156,7 +156,7 @@ impl ReplayDraft {
         let _ = writeln!(text, "delay = {{ off = \"{off}\", on = \"{on}\", soft-off = \"{off}\" }}");
 
         let names = list(played(&self.evidence).map(|named| evidence_name(&named.name)));
-        text += "\n# Each request gets the answer that it got at the same power in these recordings.\n";
+        text += "\n# Each request gets the answer that it got in the same power state in these recordings.\n";
         let _ = writeln!(text, "[face.replay]\nrecordings = [{names}]");
         text
     }
@@ -168,7 +168,11 @@ impl ReplayDraft {
         };
 
         for reading in &self.facts.readings {
-            add(Certainty::Certain, "status", format!("the answer to {} follows the power", reading.request));
+            add(
+                Certainty::Certain,
+                "status",
+                format!("the answer to {} changes with the power state", reading.request),
+            );
         }
         for (command, request) in &self.facts.commands {
             add(Certainty::Certain, "orders", format!("{request} is the power command \"{command}\""));

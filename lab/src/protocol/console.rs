@@ -12,9 +12,7 @@ use crate::exit::VerbError;
 pub(super) const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
     begin: &["user"],
     keys: &["user", "password", "identity", "certificate", "prompt"],
-    hint: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; for TLS \
-           certificate=FILE, with identity=FILE for its key; prompt=WORDS if \
-           the device asks for a secret in words of its own",
+    hint: "write lines user=… and password=…; for an SSH key, add identity=FILE and give its passphrase as the password; for TLS, add certificate=FILE and give its key as identity=FILE; if the device has an unusual password prompt, add prompt=WORDS",
 };
 
 /// Reads the logins of a console from a file, or else from FENCELAB_CONSOLE_USER, FENCELAB_CONSOLE_PASSWORD,
@@ -30,7 +28,7 @@ pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<ConsoleCredential>,
         .filter(|lines| lines.get("certificate").is_none() || lines.get("password").is_some())
         .map(|lines| {
             login(lines.get("user"), lines.get("password"), lines.get("identity"), lines.get("prompt"))
-                .ok_or_else(|| lines.error("there is neither a password nor an identity in it"))
+                .ok_or_else(|| lines.error("the file contains neither a password nor an identity"))
         })
         .collect()
 }

@@ -62,16 +62,20 @@ impl CrawlArgs {
 
         let stop = Arc::new(AtomicBool::new(false));
         let stop_flag = Arc::clone(&stop);
-        stop_on_signal("what was read is kept", move || stop_flag.store(true, Ordering::Relaxed))?;
+        stop_on_signal("the resources read so far are kept", move || {
+            stop_flag.store(true, Ordering::Relaxed)
+        })?;
         let mockup = CrawlFolder::prepare(folder)
             .map_err(|error| VerbError::new(ExitKind::System, format!("cannot write {name}: {error}")))?;
         let CrawledService { resources, warnings, end } = crawl_with_progress(&settings, &stop)?;
         let written = mockup.write(&resources).map_err(|error| match CrawlFolder::rescue(&resources) {
             Ok(file) => format!(
-                "cannot write {name}: {error}; the crawl is in {}, which `fencelab import` takes",
+                "cannot write {name}: {error}; the crawl was saved in {}, which `fencelab import` can read",
                 file.display()
             ),
-            Err(second) => format!("cannot write {name}: {error}; nor a temporary file: {second}"),
+            Err(second) => {
+                format!("cannot write {name}: {error}; writing a temporary file also failed: {second}")
+            }
         });
         warnings.iter().for_each(print_notice);
         written.map_err(|words| VerbError::new(ExitKind::System, words))?;
@@ -79,17 +83,17 @@ impl CrawlArgs {
         let summary = format!("{name}: {} resources", resources.len());
         let early_end = match end {
             CrawlEnd::Complete => "",
-            CrawlEnd::Interrupted => ", and then it was interrupted",
-            CrawlEnd::Limit => ", and then it reached the limit of a crawl",
+            CrawlEnd::Interrupted => ", and then the crawl was interrupted",
+            CrawlEnd::Limit => ", and then the crawl reached its limit",
             CrawlEnd::Failed(reason) => {
                 return Err(VerbError::new(
                     ExitKind::Network,
-                    format!("{summary}, and then it failed: {reason}"),
+                    format!("{summary}, and then the crawl failed: {reason}"),
                 ));
             }
         };
         print_notice(format!(
-            "{summary}{early_end}; `fencelab import {name} --folder DEVICE` makes a device of them"
+            "{summary}{early_end}; `fencelab import {name} --folder DEVICE` creates a device from them"
         ));
         Ok(ExitKind::Success)
     }
@@ -106,7 +110,7 @@ impl CrawlArgs {
             _ => {
                 return Err(VerbError::new(
                     ExitKind::Usage,
-                    "only Redfish services can be crawled; say --link redfish",
+                    "only Redfish services can be crawled; use --link redfish",
                 ));
             }
         };

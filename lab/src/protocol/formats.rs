@@ -262,7 +262,7 @@ fn handle_transcript(args: &ImportSourceArgs, transcript: Transcript) -> Result<
     let name = args.file.display();
     let Some(folder) = &args.folder else {
         let words = format!(
-            "{name} is a transcript already: there is nothing to import; `fencelab show {name}` prints it"
+            "{name} is already a transcript, so there is nothing to import; `fencelab show {name}` prints it"
         );
         return Err(VerbError::new(ExitKind::Usage, words));
     };
@@ -280,7 +280,7 @@ fn handle_transcript(args: &ImportSourceArgs, transcript: Transcript) -> Result<
 
 fn not_a_walk(file: &Path, folder: &Path) -> VerbError {
     let words = format!(
-        "{} is no SNMP walk, and --folder needs one; `fencelab learn TRANSCRIPT... -o {}` makes a device of recorded dialogues",
+        "{} is not an SNMP walk, and --folder needs one; `fencelab learn TRANSCRIPT... -o {}` creates a device from recorded dialogues",
         file.display(),
         folder.display()
     );
@@ -290,7 +290,7 @@ fn not_a_walk(file: &Path, folder: &Path) -> VerbError {
 /// Returns the kind of the file: from `--from`, or else from its contents.
 fn kind(args: &ImportSourceArgs) -> Result<ImportKind, VerbError> {
     if let Some(format) = args.from {
-        let message = "the output of perftest and qperf is no recording; `fencelab import` reads it";
+        let message = "the output of perftest and qperf is not a recording; `fencelab import` reads it";
         return format.kind().ok_or_else(|| VerbError::new(ExitKind::Usage, message));
     }
     if saved_answers::is_answer_folder(&args.file) {

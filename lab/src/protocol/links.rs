@@ -75,7 +75,7 @@ impl LinkName {
             Self::Command => LinkFacts {
                 open: |_| Err(VerbError::new(ExitKind::Usage, "--link command only records a command")),
                 unit: "calls",
-                if_silent: "the command has not run the program through its wrapper; if it takes the program's path as an option, \
+                if_silent: "the command did not run the program through fencelab's wrapper; if the command takes the program's path as an option, \
                             write {stand-ins}/NAME there",
                 ..TELNET
             },
@@ -130,7 +130,7 @@ impl LinkName {
                 without_login: None,
                 has_one_plug: false,
                 unit: "datagrams",
-                if_silent: "check its address, that SNMP is enabled, and the community: a wrong one is not answered",
+                if_silent: "check its address, that SNMP is enabled, and the community, because devices ignore a wrong one",
             },
         }
     }

@@ -58,7 +58,7 @@ pub(crate) fn write(face: &dyn FaceSpec, place: &ListenLocation) -> Result<Optio
         stand_in::write_folder(&folder, &programs, &address.ip().to_string(), address.port())
             .map(|()| Some(folder))
     };
-    write().context("cannot write the stand-ins").or_exit(ExitKind::System)
+    write().context("cannot write the wrapper scripts").or_exit(ExitKind::System)
 }
 
 /// Returns the value of `PATH` that has a folder of stand-ins first.
@@ -78,6 +78,6 @@ pub(crate) fn substitute(words: &[String], folder: &Path) -> Vec<String> {
 pub(crate) fn advice(folder: &Path) -> String {
     let folder = fencelab_base::shell::shell_quote(&folder.display().to_string());
     format!(
-        "  export PATH={folder}:\"$PATH\"    # an agent with an option such as --powerman-path needs the stand-in's path there\n"
+        "  export PATH={folder}:\"$PATH\"    # an agent with an option such as --powerman-path needs the wrapper's path there\n"
     )
 }

@@ -63,7 +63,7 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<ExitKind, VerbError> {
     if files.is_empty() {
         return Err(VerbError::new(
             ExitKind::Input,
-            "no flight recorder was found; a program removes its ring when it ends well",
+            "no flight recorder was found; a program removes its ring buffer when it exits normally",
         ));
     }
 

@@ -135,7 +135,7 @@ fn warn_about_fixed_hosts(material: &ContributedMaterial, clean: &CleanDocuments
         transcripts.filter_map(|transcript| transcript.header.link.extra.get(FIXED_HOST)?.as_str());
     if let Some(host) = hosts.find(|host| clean.replace_text(host) != *host) {
         print_notice(format!(
-            "warning: {host} is replaced, so an agent that knows only this name cannot reach the device; if the name is \
+            "warning: {host} was replaced, so an agent that knows only this name cannot reach the device; if the name is \
              public, add `--keep {host}`"
         ));
     }
@@ -149,7 +149,7 @@ fn print_result(device: &AssembledDevice, folder: &Path, id: &str) -> Result<Exi
         "  checked: the cleaned recordings behave like the originals, and a second search finds no replaced value",
     )?;
     output::line(
-        "\nDates, small numbers and the terms of devices and protocols stay, even if you use one as a name or a password.",
+        "\nDates, small numbers and device and protocol terms are kept, even if you use one as a name or a password.",
     )?;
     let name = folder.display();
     output::line(format_args!(
@@ -161,7 +161,7 @@ fn print_result(device: &AssembledDevice, folder: &Path, id: &str) -> Result<Exi
         return Ok(ExitKind::Success);
     }
     output::line(format_args!(
-        "The device does not do all that was recorded. Correct {name}/device.toml, or send it as it is."
+        "The device does not reproduce everything that was recorded. Correct {name}/device.toml, or send it as it is."
     ))?;
     Ok(ExitKind::Findings)
 }
@@ -184,7 +184,7 @@ fn check_free(folder: &Path) -> Result<(), VerbError> {
         None => Ok(()),
         Some(path) => {
             let words =
-                format!("{} exists already; remove it, or name another folder with -o", path.display());
+                format!("{} already exists; remove it, or name another folder with -o", path.display());
             Err(VerbError::new(ExitKind::Refused, words))
         }
     }
@@ -215,7 +215,7 @@ fn find_same_model(corpus: &Corpus, device: &DeviceIdentity) -> Result<Option<De
         return Err(VerbError::new(ExitKind::Usage, words));
     }
     if let Some(id) = ids.first() {
-        print_notice(format!("the corpus has {id}, so the recordings are added to a copy of it"));
+        print_notice(format!("the corpus already has {id}, so the recordings are added to a copy of it"));
     }
     Ok(found.pop())
 }

@@ -224,7 +224,7 @@ pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     if let Some(spec) = specs.iter().find(|spec| spec.sandbox.is_some() && std::io::stderr().is_terminal()) {
         eprintln!(
-            "warning: the agents of {0} may reach for other addresses; run them by `fencelab emulate {0} --run COMMAND`",
+            "warning: the agents of {0} may connect to other addresses; run them with `fencelab emulate {0} --run COMMAND`",
             spec.id
         );
     }
@@ -239,7 +239,10 @@ fn run_command(
     machines: Vec<Machine>,
 ) -> Result<ExitKind, VerbError> {
     let [spec] = specs else {
-        return Err(VerbError::new(ExitKind::Usage, "a command runs against one device; name one DEVICE"));
+        return Err(VerbError::new(
+            ExitKind::Usage,
+            "a command can run against only one device; name one DEVICE",
+        ));
     };
     if !args.command.is_empty() {
         return sandboxed::run(args, &args.command, spec, ExitKind::Success);
@@ -264,7 +267,10 @@ fn check_states(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(), Ver
         // This is `None` if any device can have the fault.
         let reasons: Option<Vec<String>> = specs.iter().map(|spec| spec.check_fault(fault).err()).collect();
         if let Some(why) = reasons.unwrap_or_default().first() {
-            return Err(VerbError::new(ExitKind::Input, format!("the fault {fault} cannot act: {why}")));
+            return Err(VerbError::new(
+                ExitKind::Input,
+                format!("the fault `{fault}` cannot be applied, because {why}"),
+            ));
         }
     }
     Ok(())

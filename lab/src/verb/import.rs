@@ -89,7 +89,7 @@ fn print(args: &ImportArgs, imported: Vec<ImportedTranscript>) -> Result<ExitKin
     let [transcript] = <[ImportedTranscript; 1]>::try_from(imported).map_err(|several| {
         let devices: Vec<&str> = several.iter().map(|transcript| transcript.subject.as_str()).collect();
         let words = format!(
-            "{} contains dialogues of {} devices ({}); give a file with -o: the other files get the same name with a number",
+            "{} contains dialogues of {} devices ({}); name the first output file with -o, and the others get the same name with a number",
             args.source.file.display(),
             devices.len(),
             devices.join(", ")

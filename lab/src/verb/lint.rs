@@ -220,7 +220,7 @@ impl LintRun {
         if !commands.is_empty() {
             let list = list(&commands);
             print_finding(format_args!(
-                "{place}: warning: the call is not plain, and is refused, because {list} would run a command"
+                "{place}: warning: the saved call is refused, because {list} would run a command"
             ))?;
         }
         if !others.is_empty() {

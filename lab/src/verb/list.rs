@@ -59,10 +59,8 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
             Some(ListSection::Faults) => "fault",
             None => "device, agent or fault",
         };
-        let words = format!(
-            "no {what} has `{}` in its row; `fencelab list` shows all of them",
-            filter.words.join(" ")
-        );
+        let words =
+            format!("no {what} matches `{}`; `fencelab list` shows all of them", filter.words.join(" "));
         return Err(VerbError::new(ExitKind::Input, words));
     }
     let mut agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();

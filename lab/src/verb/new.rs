@@ -66,7 +66,7 @@ fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<I
 
     let mut plan = RecordingPlan::new(args, &agent, folder)?;
     if plan.is_empty(folder) {
-        eprintln!("{} has all recordings, so the device is not contacted.", folder.path.display());
+        eprintln!("{} already has all recordings, so the device is not contacted.", folder.path.display());
     } else {
         plan.agree(args, &agent, folder, &mut questions)?;
         let routes = route::candidates(args, &agent, &mut questions)?;
@@ -84,7 +84,7 @@ fn agree_to_network(args: &NewArgs, questions: &mut Questions) -> Result<(), Ver
         isolation::keep_host_network();
     }
 
-    let question = "The agent will be started with the network of this machine, and may switch any device that it knows. \
+    let question = "The agent will be started with access to this machine's network, and may switch any device that it knows. \
                     Is that safe?";
     if isolation::is_isolated() || args.yes || questions.confirm(question, "--yes")? {
         return Ok(());

@@ -131,7 +131,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
     if !nix::unistd::geteuid().is_root() {
         return Err(VerbError::new(
             ExitKind::Untested,
-            "resource agents run as root, so this needs root, too; use sudo",
+            "resource agents run as root, so this command needs root too; use sudo",
         ));
     }
     if let Some(text) = &args.shell {

@@ -76,7 +76,7 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<ExitKind, VerbError> {
         return usage("--variant needs a device as the first argument");
     }
     if files.len() > 1 && args.reading.is_for_one_file() {
-        return usage("--timing and --input belong to one recording; verify one at a time");
+        return usage("--timing and --input apply to a single recording; verify one at a time");
     }
     let mut results = Vec::new();
     for file in files {

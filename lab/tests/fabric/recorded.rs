@@ -49,6 +49,6 @@ fn with_a_wrong_key_the_sizes_and_times_are_saved_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let ran = record(folder.path(), "ring.sh", "openssl aes128 sha512");
     assert_eq!(ran.code, Some(3), "{}", ran.text());
-    assert!(ran.text().contains("the key opens none"), "{}", ran.text());
+    assert!(ran.text().contains("the key decrypts none"), "{}", ran.text());
     assert_all_is_replayed(folder.path(), LoadKind::Replay);
 }

@@ -53,7 +53,7 @@ fn a_walk_becomes_a_clean_folder_that_is_never_overwritten() {
         assert!(text.contains(part) && !text.contains("Graz"), "{part}: {text}");
     }
     assert_eq!(succeed(&mut command(folder.path(), &["lint", "--strict", "acme/p-3"])), "");
-    assert!(contribute(folder.path(), &["customer.snmprec"], 4).contains("exists already"));
+    assert!(contribute(folder.path(), &["customer.snmprec"], 4).contains("already exists"));
     assert_eq!(published(&folder.path().join("acme")), text);
 
     // The new device is in the corpus now, so the next recording of that model is its evidence.
@@ -237,7 +237,7 @@ fn a_terminal_is_asked_and_the_licence_has_no_default() {
     let command = command(folder.path(), &["contribute", "customer.snmprec", "--vendor", "ACME"]);
     let mut terminal =
         rexpect::session::spawn_command(command, HANG_LIMIT.as_millis().try_into().ok()).unwrap();
-    let licence = "licence (the corpus takes CC0-1.0): ";
+    let licence = "licence (the corpus accepts CC0-1.0): ";
     for (question, answer) in [
         ("model [AP9211]: ", ""),
         ("firmware", "unknown"),

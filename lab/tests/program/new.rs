@@ -309,7 +309,7 @@ fn a_plug_stays_on_if_nothing_could_confirm_that_it_is_restored() {
 fn a_byte_order_mark_does_not_hide_the_first_option() {
     let run = Site::new().run_agent(AGREED, "<<END\n\u{feff}plug=5\r\n# spare\r\npassword=x\r\nEND");
 
-    run.assert_exit(Exit::Usage).assert_prints("names another plug than --plug");
+    run.assert_exit(Exit::Usage).assert_prints("names a different plug than --plug");
 }
 
 #[test]

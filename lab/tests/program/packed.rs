@@ -69,8 +69,8 @@ fn a_bad_archive_is_refused_under_the_name_that_was_given() {
     let folder = tempfile::tempdir().unwrap();
     let whole = gzip(&tar(&[("a.snmprec", WALK)]));
     for (bytes, member, reason) in [
-        (whole[..whole.len() - 4].to_vec(), "", "cut short"),
-        (tar(&[("../a.snmprec", WALK)]), "", "leads out of the archive"),
+        (whole[..whole.len() - 4].to_vec(), "", "truncated"),
+        (tar(&[("../a.snmprec", WALK)]), "", "points outside the archive"),
         (tar(&[("a", WALK), ("a", WALK)]), "", "cannot be unpacked"),
         (whole.clone(), "/b.snmprec", "no such file"),
         (gzip(b"no recording\n"), "", "format is not recognised"),

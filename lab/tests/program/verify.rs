@@ -64,7 +64,7 @@ fn a_walk_fits_with_other_powers_loads_and_numbers_of_outlets() {
     fixture
         .run("verify acme/unit recording --strict")
         .assert_success()
-        .assert_prints("8 facts of switching, 1 of identity");
+        .assert_prints("8 facts about switching, 1 about identity");
     verify(&fixture, &walk(&["1", "2", "3", "4", "5", "6"]).replace("P4", "P6"))
         .assert_success()
         .assert_prints("(plugs=6,variant=two)");
@@ -111,7 +111,7 @@ fn a_plug_may_change_during_a_walk_but_codes_may_not_be_swapped() {
     verify(&fixture, &with_orders([1, 2, 2, 1])).assert_success().assert_prints("contradicts itself");
     verify(&fixture, &with_orders([2, 1, 2, 2]))
         .assert_exit(Exit::Findings)
-        .assert_prints("differs on the way to switching");
+        .assert_prints("differs in behaviour that affects switching");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_walk_without_outlets_is_no_evidence_for_switching() {
     verify(&fixture, &metered).assert_success().assert_prints("no object that accepts power commands");
     verify(&fixture, "1.3.6.1.2.1.1.1.0|4|Some PDU\n")
         .assert_exit(Exit::Untested)
-        .assert_prints("not compared: the recording has nothing");
+        .assert_prints("not compared: the recording shows nothing");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crate::verify::{dialogue, verify, verify_device, with_unit};
 
 const FITS: (Exit, &str) = (Exit::Success, "fits: nothing differs");
 const IN_PART: (Exit, &str) = (Exit::Success, "fits in part");
-const DIFFERS: (Exit, &str) = (Exit::Findings, "differs on the way to switching");
+const DIFFERS: (Exit, &str) = (Exit::Findings, "differs in behaviour that affects switching");
 
 /// Returns a transcript in which `exchange` gives the request, the status and the answer of each word. The
 /// requests are two seconds apart.

@@ -60,8 +60,8 @@ fn names_alone_switch_only_on_a_model_that_is_known_to() {
 fn the_model_is_asked_for_only_if_it_can_help() {
     let names = "1.3.6.1.4.1.13742.6.3.5.3.1.3.1.1|4|db1\n";
     import(names, "", "--model if it is like PX?-2* or PX?-5*");
-    import(names, " --model Other", "then walk all of 1.3.6.1.4.1\n");
-    import("1.3.6.1.4.1.232.165.11.5.1.1.2.1.1|4|db1\n", "", "then walk all of 1.3.6.1.4.1\n");
+    import(names, " --model Other", "In that case, walk all of 1.3.6.1.4.1\n");
+    import("1.3.6.1.4.1.232.165.11.5.1.1.2.1.1|4|db1\n", "", "In that case, walk all of 1.3.6.1.4.1\n");
     let panduit =
         "1.3.6.1.2.1.1.1.0|4|Outlet Metered, Outlet Switched\n1.3.6.1.4.1.19536.10.1.5.1.1.2.1.1|4|db1\n";
     import(panduit, "", "1 outlets switch");

@@ -178,8 +178,7 @@ impl JobRunner<'_, '_> {
         if let Err(failure) =
             self.order_and_verify(plugs, WantedState::On, timing.retry_on.max(1), Some(timing.power_given))
         {
-            self.context
-                .error(&format!("the plug is off as asked for, but does not come on again: {failure}"));
+            self.context.error(&format!("the plug was switched off, but did not come on again: {failure}"));
         }
         Ok(ActionOutput::success("Success: Rebooted"))
     }
@@ -198,7 +197,7 @@ impl JobRunner<'_, '_> {
         while let Err(failure) = self.fence.cycle(self.context, plug) {
             // Perhaps only the answer was lost, and a second cycle would interrupt the node again.
             if failure.is_transient() {
-                self.context.warn(&format!("power cycle: {failure}; watching whether it happens"));
+                self.context.warn(&format!("the power cycle command failed ({failure}); checking whether the device carries it out anyway"));
                 let (was_off, last_state) = self.watch_cycle(plug, before);
                 if was_off && (*before != PowerState::Off || last_state == PowerState::On) {
                     return Ok((was_off, last_state));
@@ -209,7 +208,7 @@ impl JobRunner<'_, '_> {
             if !failure.is_transient() || attempts == 0 || self.context.is_cancelled() {
                 return Err(if *before == PowerState::Off {
                     let message = format!(
-                        "{}; {} is off, which many devices do not cycle; method=onoff reboots it",
+                        "{}; {} is off, and many devices cannot cycle a plug that is off; use method=onoff to reboot it",
                         failure.message,
                         name(plug)
                     );
@@ -249,14 +248,13 @@ impl JobRunner<'_, '_> {
         let power_given = self.context.timing.power_given;
         if !was_off {
             let message = format!(
-                "the device accepted a power cycle, but in {} s {name} was never seen off, so nothing proves it; \
-                 if its off phase is too short to be seen, method=onoff is the way",
+                "the device accepted a power cycle, but for {} s {name} was never seen off, so the cycle is not confirmed; if the off phase is too short to be seen, use method=onoff",
                 power_given.as_secs()
             );
             return Err(AgentFailure::permanent(FailedStep::Verify, message));
         }
         if last_state != PowerState::On {
-            self.context.error(&format!("{name} was off as asked for, but does not come on again"));
+            self.context.error(&format!("{name} was switched off, but did not come on again"));
         }
         self.context.sleep(self.context.timing.power_wait);
         Ok(())
@@ -266,9 +264,8 @@ impl JobRunner<'_, '_> {
         for plug in &self.job.plugs {
             self.fence.diag(self.context, plug)?;
         }
-        self.context.info(
-            "the diagnostic interrupt was accepted; what the node makes of it cannot be seen from here",
-        );
+        self.context
+            .info("the diagnostic interrupt was accepted; the agent cannot see how the node reacts to it");
         Ok(ActionOutput::success("Success: Diagnostic interrupt sent"))
     }
 
@@ -334,7 +331,7 @@ impl JobRunner<'_, '_> {
             if is_time_up {
                 let waited = now.saturating_sub(started).as_secs();
                 let message = format!(
-                    "{} s after the order {} was given: {}",
+                    "{} s after the {} command was sent: {}",
                     waited,
                     wanted.word(),
                     descriptions.join(", ")
@@ -365,7 +362,7 @@ impl JobRunner<'_, '_> {
                 Ok(state) if wanted.matches(&state) => continue,
                 Ok(PowerState::Unknown(why)) => format!("{} is UNKNOWN: {why}", name(plug)),
                 Ok(state) => format!("{} is {}", name(plug), state.word()),
-                Err(failure) => format!("{} could not be asked: {failure}", name(plug)),
+                Err(failure) => format!("the state of {} could not be read: {failure}", name(plug)),
             };
             self.context.debug(&description);
             pending.descriptions.push(description);
@@ -378,7 +375,7 @@ impl JobRunner<'_, '_> {
     fn order(&mut self, plug: &str, wanted: WantedState) -> Option<AgentFailure> {
         self.context.info(&format!("ordering {} {}", name(plug), wanted.word()));
         let failure = self.fence.set(self.context, plug, wanted).err()?;
-        self.context.warn(&format!("order {}: {failure}", wanted.word()));
+        self.context.warn(&format!("the {} command failed: {failure}", wanted.word()));
         Some(failure)
     }
 
@@ -412,7 +409,7 @@ impl JobRunner<'_, '_> {
         let state = match self.fence.power(self.context, plug) {
             Err(AgentFailure { kind: FailureKind::Absent, .. }) if self.job.missing_as_off => {
                 self.context.warn(&format!(
-                    "{} is not known to the device, and missing_as_off takes that for off",
+                    "{} is not known to the device, and missing_as_off treats such a plug as off",
                     name(plug)
                 ));
                 PowerState::Off

@@ -142,7 +142,7 @@ impl HttpClient {
             else {
                 return Err(AgentFailure::permanent(
                     FailedStep::Parse,
-                    format!("{request_line}: sent on to no address"),
+                    format!("{request_line}: the device redirected the request without giving an address"),
                 ));
             };
             request.target = match uri::resolve(&self.target, &request.target, location) {
@@ -155,7 +155,7 @@ impl HttpClient {
                 }
                 _ => {
                     let message = format!(
-                        "{request_line}: redirected to {location:?}, which may belong to another machine; if that is the one that is meant, give its address in the options"
+                        "{request_line}: redirected to {location:?}, which may belong to another machine; if that is the right machine, give its address in the options"
                     );
                     return Err(AgentFailure::permanent(FailedStep::Parse, message));
                 }
@@ -163,7 +163,7 @@ impl HttpClient {
         }
         Err(AgentFailure::permanent(
             FailedStep::Command,
-            format!("{}: sent on {REDIRECTS} times", request.target),
+            format!("{}: the request was redirected {REDIRECTS} times", request.target),
         ))
     }
 
@@ -208,11 +208,11 @@ impl HttpClient {
                         Some((response, is_whole)) if is_whole || response.status >= 300 => Ok(response),
                         Some(_) => Err(AgentFailure::transient(
                             FailedStep::Command,
-                            "the device hung up while it answered",
+                            "the device closed the connection in the middle of its answer",
                         )),
                         None => Err(AgentFailure::transient(
                             FailedStep::Command,
-                            "the device hung up without an answer",
+                            "the device closed the connection without an answer",
                         )),
                     };
                 }
@@ -226,7 +226,7 @@ impl HttpClient {
             200..=299 => Ok(response),
             401 => {
                 let message =
-                    format!("{request_line}: the device does not take this user and password (status 401)");
+                    format!("{request_line}: the device rejected the user name or password (status 401)");
                 Err(AgentFailure::permanent(FailedStep::Login, message))
             }
             // The device is busy, is starting, or has to finish something first.

@@ -21,12 +21,12 @@ pub(super) fn write(
     let mut paths = files.iter().rev().map(|(name, _)| folder.join(name));
     if !force && let Some(path) = paths.find(|path| path.exists()) {
         let words =
-            format!("{} exists already; choose another folder, or replace it with --force", path.display());
+            format!("{} already exists; choose another folder, or replace it with --force", path.display());
         return Err(VerbError::new(ExitKind::Refused, words));
     }
     DeviceSpec::load(DeviceFolder::in_memory(folder, &files))
         .map_err(|error| {
-            anyhow!("{} is not written, because `emulate` would refuse it: {error}", folder.display())
+            anyhow!("{} was not written, because `emulate` would refuse it: {error}", folder.display())
         })
         .or_exit(ExitKind::Input)?;
     atomic::write_folder(folder, &files)

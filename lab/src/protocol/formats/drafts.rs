@@ -16,8 +16,7 @@ use super::walks::device::WalkedDevice;
 use crate::exit::{ExitKind, VerbError};
 
 /// The note for a device of which no power command was recorded.
-const NO_ORDER: &str =
-    "unknown: no order was recorded, so the answers to orders, their delays and their refusals are assumed";
+const NO_ORDER: &str = "unknown: no power command was recorded, so the answers, delays and refusals for power commands are assumed";
 
 /// A device that is not written yet.
 pub(crate) struct DeviceDraft {
@@ -45,7 +44,9 @@ impl DeviceDraft {
         let mut draft = match recordings.first() {
             Some(DeviceRecording::Crawl { name, resources }) => {
                 let Some(resources) = RedfishResources::new(resources.clone()) else {
-                    let words = format!("{name}: nothing in it can be switched, so it is no fencing device");
+                    let words = format!(
+                        "{name} contains nothing that can be switched, so it does not describe a fence device"
+                    );
                     return Err(VerbError::new(ExitKind::Input, words));
                 };
                 Self::of_crawl(&resources, identity, credit)

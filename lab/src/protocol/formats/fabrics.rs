@@ -82,14 +82,14 @@ impl ClusterCapture {
 
         let advice = match (self.has_key, truncated == closed) {
             (false, _) => "to read them, give the cluster's key with --authkey",
-            (true, true) => "they are cut off; capture whole packets (-s 0)",
+            (true, true) => "the packets are truncated; capture whole packets (-s 0)",
             (true, false) => "check that --authkey is the key that this cluster had at the time",
         };
         if self.has_key && opened == 0 {
-            let words = format!("the key opens none of the {closed} encrypted packets: {advice}");
+            let words = format!("the key decrypts none of the {closed} encrypted packets: {advice}");
             return Err(VerbError::new(ExitKind::Input, words));
         }
-        print_notice(format!("of {closed} encrypted packets, only sizes and times are kept: {advice}"));
+        print_notice(format!("only the sizes and times of {closed} encrypted packets are kept: {advice}"));
         Ok(())
     }
 

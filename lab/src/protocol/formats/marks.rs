@@ -75,7 +75,7 @@ impl MarkArgs {
         };
         if imported.len() > 1 {
             print_notice(
-                "each of the transcripts gets the marks; learn only from that of the device that was switched",
+                "all transcripts get the same marks; learn only from the transcript of the device that was switched",
             );
         }
         let name = source.file.display().to_string();
@@ -94,11 +94,13 @@ impl MarkArgs {
             return Err(format!("give --plug once, or once for each of the {count} actions"));
         }
         if !self.exit.is_empty() && self.exit.len() != count {
-            return Err(format!("--exit needs one code for each action, and there are {count}"));
+            return Err(format!(
+                "--exit needs one code for each action, but the number of actions is {count}"
+            ));
         }
         if !self.state.is_empty() && self.state.len() != statuses {
             return Err(format!(
-                "--state needs one state for each `status` in --action, and there are {statuses}"
+                "--state needs one state for each `status` in --action, but the number of `status` actions is {statuses}"
             ));
         }
 
@@ -125,7 +127,7 @@ pub(super) fn refuse_unmarked(file: &Path) -> Result<(), VerbError> {
     }
     let name = file.display();
     let words = format!(
-        "{name} is no transcript; import it first, with the action that it shows:\n  \
+        "{name} is not a transcript; import it first, with the action that it shows:\n  \
          fencelab import {name} --action off --plug 3 -o off.jsonl"
     );
     Err(VerbError::new(ExitKind::Input, words))

@@ -48,11 +48,14 @@ pub(crate) fn parse_measurements(path: &Path, bytes: &[u8]) -> Result<ToolFigure
     super::warn(&notes.warnings(&name));
     if !figures.skipped.is_empty() {
         let tests = figures.skipped.join(", ");
-        print_notice(format!("{}: left out, because the bench has no counterpart: {tests}", path.display()));
+        print_notice(format!(
+            "{}: these tests were left out, because `bench fabric` has no equivalent: {tests}",
+            path.display()
+        ));
     }
     if figures.results.iter().any(|result| result.bytes.is_none()) {
         print_notice(format!(
-            "{}: qperf has not stated the size of its messages; run it with -vvu",
+            "{}: qperf did not print its message size; run qperf with -vvu",
             path.display()
         ));
     }

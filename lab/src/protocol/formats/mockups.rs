@@ -26,7 +26,8 @@ pub(super) fn write_device(args: &ImportSourceArgs) -> Result<ExitKind, VerbErro
     }
     let name = args.file.display();
     let Some(folder) = &args.folder else {
-        let words = format!("{name}: a mockup becomes a device; name the folder for it with --folder");
+        let words =
+            format!("{name}: a mockup is imported as a device; name the device's folder with --folder");
         return Err(VerbError::new(ExitKind::Usage, words));
     };
     let secrets = consoles::options(args, None)?.secrets;
@@ -36,7 +37,7 @@ pub(super) fn write_device(args: &ImportSourceArgs) -> Result<ExitKind, VerbErro
     let advice = systems_advice(&resources);
     let Some(resources) = RedfishResources::new(resources) else {
         let words = format!(
-            "{name}: it has no system, outlet or slot that can be switched, so it is no fencing device"
+            "{name} has no system, outlet or slot that can be switched, so it does not describe a fence device"
         );
         return Err(VerbError::new(ExitKind::Input, words));
     };
@@ -74,7 +75,7 @@ fn systems_advice(resources: &BTreeMap<String, Value>) -> Option<String> {
         systems.iter().copied().filter(has_reset).map(|system| format!("--systems-uri={system}")).collect();
     let (first, others) = options.split_first()?;
     Some(format!(
-        "ClusterLabs' fence_redfish takes the last of the {} systems, {last}{}; choose the system with {}{first}",
+        "ClusterLabs' fence_redfish uses the last of the {} systems, {last}{}; choose the system with {}{first}",
         systems.len(),
         if has_reset(&last) { "" } else { ", which cannot be switched" },
         if others.is_empty() { "" } else { "an option such as " },

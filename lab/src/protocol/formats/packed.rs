@@ -77,7 +77,7 @@ fn unpack_tar(stream: impl Read, file: &Path, target: &mut UnpackTarget) -> io::
     let mut limited = stream.take(UNPACKED_BYTES_MAX);
     let unpacked = tar::Archive::new(&mut limited).entries()?.enumerate().try_for_each(|(index, entry)| {
         if index >= ENTRIES_MAX {
-            return Err(io::Error::other(format!("it has more than {ENTRIES_MAX} entries")));
+            return Err(io::Error::other(format!("the archive has more than {ENTRIES_MAX} entries")));
         }
         let entry = entry.map_err(damaged)?;
         let kind = entry.header().entry_type();
@@ -97,7 +97,10 @@ fn unpack_tar(stream: impl Read, file: &Path, target: &mut UnpackTarget) -> io::
     }
     checked?;
     if skipped > 0 {
-        print_notice(format!("{}: {skipped} links or special files in it are left out", file.display()));
+        print_notice(format!(
+            "{}: {skipped} links or special files in the archive were skipped",
+            file.display()
+        ));
     }
     if !target.root.exists() {
         return Err(io::Error::other("the archive has no files"));
@@ -148,7 +151,7 @@ impl UnpackTarget {
     fn add(&mut self, name: &Path, content: impl Read) -> io::Result<()> {
         let relative = name.strip_prefix("/").unwrap_or(name);
         if !is_below_folder(relative) {
-            return Err(io::Error::other(format!("the name {name:?} in it leads out of the archive")));
+            return Err(io::Error::other(format!("the path {name:?} points outside the archive")));
         }
         if is_clutter(relative) { Ok(()) } else { self.write(relative, content) }
     }
@@ -188,11 +191,14 @@ fn only_file(path: &Path) -> Option<PathBuf> {
 
 fn damaged(error: io::Error) -> io::Error {
     if error.kind() == io::ErrorKind::StorageFull {
-        return io::Error::other("there is no room to unpack it; set TMPDIR to a larger disk");
+        return io::Error::other("there is not enough space to unpack the file; set TMPDIR to a larger disk");
     }
-    io::Error::other(format!("it is packed, and is damaged or cut short: {error}"))
+    io::Error::other(format!("the compressed file is damaged or truncated: {error}"))
 }
 
 fn too_large() -> io::Error {
-    io::Error::other(format!("it holds more than {} GiB; unpack it first", UNPACKED_BYTES_MAX >> 30))
+    io::Error::other(format!(
+        "the unpacked data is larger than {} GiB; unpack it first",
+        UNPACKED_BYTES_MAX >> 30
+    ))
 }

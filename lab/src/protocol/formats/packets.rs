@@ -84,7 +84,7 @@ fn found_nothing(errors: Vec<pcap::ImportError>) -> VerbError {
     common_warnings.retain(|_, count| *count == errors.len());
     let common_warnings: String = common_warnings.into_keys().map(|warning| format!("; {warning}")).collect();
     let text = format!(
-        "{file_name} contains no {links} ({packets_read} packets read{common_warnings}); if the device has an unusual port, name it by --port and --link; --link ip takes any IP traffic as a load"
+        "{file_name} contains no {links} ({packets_read} packets read{common_warnings}); if the device has an unusual port, give --port and --link. To import any IP traffic as a load, use --link ip"
     );
     VerbError::new(ExitKind::Input, text)
 }

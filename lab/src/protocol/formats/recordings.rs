@@ -115,7 +115,7 @@ fn in_memory(imported: ImportedTranscript, path: &Path) -> Result<Transcript, Ve
         if memory.admit_item() {
             return Ok(());
         }
-        Err(input::unreadable(path, "it does not fit into the memory; use a part of it"))
+        Err(input::unreadable(path, "the file does not fit into memory; use only a part of it"))
     })?;
     Ok(Transcript { header: imported.header, events })
 }

@@ -37,11 +37,11 @@ pub(super) fn import_answers(args: &ImportSourceArgs) -> Result<LoadedTranscript
             warn(&answer.notes.warnings(file.display()));
             answers.push((file_name(&file), answer.bytes.into_owned()));
         } else {
-            print_notice(format!("{} is no answer of an iLO, and is left out", file.display()));
+            print_notice(format!("{} is not an answer from an iLO, so it was skipped", file.display()));
         }
     }
     if answers.is_empty() {
-        return Err(input::unreadable(&args.file, "it has no answer of an iLO"));
+        return Err(input::unreadable(&args.file, "it contains no answer from an iLO"));
     }
     let transcript = ribcl_answers::import(&file_name(&args.file), &answers, &options);
     Ok(LoadedTranscript {

@@ -26,7 +26,7 @@ pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<IpmiCredential>, Ve
         .iter()
         .map(|login| {
             credential(login.get("user"), login.get("password"), login.get("kg"))
-                .ok_or_else(|| login.error("there is no password in it"))
+                .ok_or_else(|| login.error("the file contains no password"))
         })
         .collect()
 }

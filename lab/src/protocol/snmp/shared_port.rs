@@ -65,7 +65,7 @@ pub(crate) fn shared_face(specs: &[Arc<DeviceSpec>], share_port: SharePort) -> R
         }
         let index_in_first_device = *common_index.get_or_insert(index);
         if index != index_in_first_device {
-            let why = "its endpoints are in another order than those of the devices before it; emulate it in a run of its own";
+            let why = "its endpoints are in a different order than those of the previous devices; emulate it separately";
             return Err(refused(why.to_owned()));
         }
     }

@@ -61,7 +61,7 @@ impl WalkArgs {
         start: impl FnOnce(&DeviceLink, u16) -> Result<RedactingWriter, VerbError>,
     ) -> Result<ExitKind, VerbError> {
         if link != LinkName::Snmp {
-            return Err(VerbError::new(ExitKind::Usage, "only SNMP agents can be walked; say --link snmp"));
+            return Err(VerbError::new(ExitKind::Usage, "only SNMP agents can be walked; use --link snmp"));
         }
         let login = choose_login(super::logins::read_walk_logins(credentials)?, self.snmp_version)?;
         let walk = WalkSettings { any_order: self.any_order, ..WalkSettings::new(login, self.walk.clone()) };
@@ -97,7 +97,7 @@ impl WalkArgs {
             }
         });
         let Ok(walked) = walked else {
-            return Err(VerbError::new(ExitKind::System, "the walk has ended without a result"));
+            return Err(VerbError::new(ExitKind::System, "the walk ended without a result"));
         };
         print_summary(path, &walked.or_exit(ExitKind::Network)?);
         Ok(ExitKind::Success)
@@ -170,6 +170,6 @@ fn print_summary(path: &Path, walked: &WalkSummary) {
     for left_out in &walked.left_out {
         print_notice(left_out);
     }
-    let early_end = if walked.is_cancelled { ", and then it was interrupted" } else { "" };
+    let early_end = if walked.is_cancelled { ", and then the walk was interrupted" } else { "" };
     eprintln!("fencelab: {}: {} objects{early_end}", path.display(), walked.objects);
 }

@@ -118,7 +118,7 @@ impl World for ProbeWorld<'_> {
             .map_err(|why| LinkError::Script { why })?;
         let secret = answer.output.trim_end();
         if secret.is_empty() && answer.code != Some(0) {
-            return Err(LinkError::Script { why: "it failed, and printed nothing".to_owned() });
+            return Err(LinkError::Script { why: "the agent failed without a message".to_owned() });
         }
         Ok(secret.to_owned())
     }

@@ -107,7 +107,7 @@ fn handshake_error(error: &io::Error) -> ContactError {
 fn certificate_defect(message: &str) -> String {
     let inner = message.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')'));
     match inner.map_or(message, |(reason, _)| reason) {
-        "UnknownIssuer" => "it is self-signed, or its authority is unknown".to_owned(),
+        "UnknownIssuer" => "the certificate is self-signed, or its authority is unknown".to_owned(),
         reason => reason.to_owned(),
     }
 }

@@ -197,7 +197,7 @@ impl AssembledDevice {
             if let Some(difference) = comparison.of_weight(DifferenceWeight::Identity).next() {
                 return Err(VerbError::new(
                     ExitKind::Findings,
-                    format!("{name} is no recording of {id}: {difference}; {advice}"),
+                    format!("{name} is not a recording of {id}: {difference}; {advice}"),
                 ));
             }
             if comparison.verdict() == FitVerdict::NotCompared {
@@ -244,7 +244,7 @@ impl AssembledDevice {
             let differences =
                 comparison.count(DifferenceWeight::Switching) + comparison.count(DifferenceWeight::Identity);
             format!(
-                "{} ({} facts of switching, {differences} differences)",
+                "{} ({} facts about switching, {differences} differences)",
                 comparison.verdict().name(),
                 comparison.switching
             )
@@ -277,7 +277,7 @@ impl AssembledDevice {
                 .map(|variant| format!(" as the variant {variant}"))
                 .unwrap_or_default();
             lines.push(format!(
-                "verify: {name}: {}{variant}; compared {} of switching, {} of identity and {} others",
+                "verify: {name}: {}{variant}; compared {} about switching, {} about identity and {} others",
                 comparison.verdict().name().replace('-', " "),
                 counted(comparison.switching, "fact"),
                 comparison.identity,

@@ -95,7 +95,7 @@ fn halves<'a>(part: &[&'a UnknownText]) -> Vec<Vec<&'a UnknownText>> {
 fn cannot_replace(places: impl Iterator<Item = String>) -> VerbError {
     let found: String = places.take(SHOWN).map(|place| format!("\n  {}", harmless(&place))).collect();
     let words = format!(
-        "nothing was written, because a second search still finds:{found}\nIf a value is not private, give it to --keep. \
+        "nothing was written, because a second search for private data still finds:{found}\nIf a value is not private, give it to --keep. \
          Otherwise remove it from the recording, where it has a form that cannot be replaced."
     );
     VerbError::new(ExitKind::Refused, words)

@@ -47,7 +47,7 @@ pub(super) struct PrivacyArgs {
 fn word(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.chars().filter(|sign| sign.is_alphanumeric()).count() < 2 {
-        return Err("it needs at least two letters or digits".to_owned());
+        return Err("the word needs at least two letters or digits".to_owned());
     }
     Ok(text.to_owned())
 }
@@ -107,8 +107,10 @@ impl PrivacyArgs {
         // A typing error would publish what it was meant to hide.
         let is_unused = |entry: &&Replacement| entry.kind == PrivateKind::Given && !entry.is_used();
         if let Some(entry) = cleaning.documents().replacements().find(is_unused) {
-            let words =
-                format!("the recordings do not have `{}` as a whole word; correct --replace", entry.original);
+            let words = format!(
+                "the recordings do not contain `{}` as a whole word; correct --replace",
+                entry.original
+            );
             return Err(VerbError::new(ExitKind::Usage, words));
         }
         Ok(cleaning)
@@ -120,21 +122,20 @@ impl PrivacyArgs {
             return Ok(Vec::new());
         }
         output::line(format_args!(
-            "fencelab does not understand {}, which may be private, and which the device or its agent may need:",
+            "fencelab does not understand {}. Such text may be private, but the device or its agent may also need it:",
             counted(texts.len(), "text")
         ))?;
         self.show_list(texts.iter().map(|text| self.describe(text)).collect())?;
         if self.keep_rest || self.replace_rest {
             output::line(if self.keep_rest {
-                "--keep-rest keeps all that is listed.\n"
+                "--keep-rest keeps everything listed.\n"
             } else {
-                "--replace-rest replaces all that is listed.\n"
+                "--replace-rest replaces everything listed.\n"
             })?;
             return Ok(if self.keep_rest { texts.to_vec() } else { Vec::new() });
         }
         if !questions::is_terminal() {
-            let words = "nothing was written, because nobody has decided about the texts above; give each to --keep or \
-                         --replace, decide about all others with --keep-rest or --replace-rest, or run at a terminal";
+            let words = "nothing was written, because the texts above were neither kept nor replaced; pass each to --keep or --replace, use --keep-rest or --replace-rest for the rest, or run the command in a terminal";
             return Err(VerbError::new(ExitKind::Refused, words));
         }
         self.ask_about_each(texts)

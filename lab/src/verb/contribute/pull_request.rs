@@ -35,7 +35,7 @@ pub(super) fn text(
     let verdict = if device.is_faithful() {
         "It contradicts nothing that they show about switching or identity. What they do not show is not proven."
     } else {
-        "**It does not do all that was recorded**, and needs a correction: see the lines with `wrong` or `differs`."
+        "**It does not reproduce everything that was recorded**, and needs a correction: see the lines with `wrong` or `differs`."
     };
     let replaced: String = privacy::by_kind(clean)
         .iter()

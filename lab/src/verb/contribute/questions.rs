@@ -116,7 +116,7 @@ impl FactArgs {
             ("model", model, Some(recorded.model.as_str()), ""),
             ("firmware", self.firmware.as_deref(), recorded.firmware.as_deref(), " (or `unknown`)"),
             // Nobody grants a licence by pressing enter.
-            ("licence", self.licence.as_deref(), None, " (the corpus takes CC0-1.0)"),
+            ("licence", self.licence.as_deref(), None, " (the corpus accepts CC0-1.0)"),
             ("contributor", self.contributor.as_deref(), None, " (this name is published)"),
         ]
         .map(|(name, given, proposal, hint)| Question {
@@ -129,7 +129,7 @@ impl FactArgs {
             questions.iter().filter(|question| question.given.is_none()).map(Question::option).collect();
         if !missing.is_empty() && !is_terminal() {
             let words = format!(
-                "there is no terminal to ask at, so these options are needed: {}",
+                "fencelab cannot ask without a terminal, so these options are needed: {}",
                 missing.join(", ")
             );
             return Err(VerbError::new(ExitKind::Usage, words));
@@ -152,7 +152,7 @@ impl FactArgs {
         };
         if facts.licence != CORPUS_LICENCE {
             print_notice(format!(
-                "the corpus takes recordings under {CORPUS_LICENCE}, and may refuse {}",
+                "the corpus accepts recordings under {CORPUS_LICENCE}, and may refuse {}",
                 facts.licence
             ));
         }
@@ -205,7 +205,7 @@ impl Question<'_> {
         if slug(answer).is_empty() {
             Err("needs a letter or a digit".to_owned())
         } else if harmless(answer) != answer {
-            Err("must not have control characters".to_owned())
+            Err("must not contain control characters".to_owned())
         } else if is_unknown(answer) && self.name != "firmware" {
             Err(format!("cannot be `{UNKNOWN}` in a contribution"))
         } else if self.name == "licence"

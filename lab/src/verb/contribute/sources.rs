@@ -29,7 +29,7 @@ pub(super) struct SourceRecording {
 /// Reads the recordings, and puts them into the order of their time.
 pub(super) fn read(files: &[PathBuf], reading: &RecordingArgs) -> Result<Vec<SourceRecording>, VerbError> {
     if files.len() > 1 && reading.is_for_one_file() {
-        let words = "--timing and --input belong to one recording; run `fencelab import` for each, and contribute the transcripts";
+        let words = "--timing and --input apply to a single recording; run `fencelab import` for each, and contribute the transcripts";
         return Err(VerbError::new(ExitKind::Usage, words));
     }
     let mut crawls = Vec::new();
@@ -40,8 +40,7 @@ pub(super) fn read(files: &[PathBuf], reading: &RecordingArgs) -> Result<Vec<Sou
         if loaded.len() > 1 {
             let names: Vec<&str> = loaded.iter().map(|source| source.recording.name()).collect();
             let words = format!(
-                "there are dialogues of several devices: {}; `fencelab import -o` writes a transcript for each, of which you \
-                 can contribute one",
+                "the recordings contain dialogues of several devices ({}); write a transcript for each with `fencelab import -o`, and contribute one of them",
                 names.join(", ")
             );
             return Err(VerbError::new(ExitKind::Usage, words));
@@ -87,7 +86,7 @@ fn check_is_real(named: NamedTranscript) -> Result<NamedTranscript, VerbError> {
         .is_some_and(|text| text.starts_with(emulation_recorder::PROVENANCE))
     {
         let words = format!(
-            "{} was recorded by `fencelab emulate`, and is no evidence for a real device",
+            "{} was recorded by `fencelab emulate`, so it is not evidence about a real device",
             named.name
         );
         return Err(VerbError::new(ExitKind::Input, words));
@@ -119,7 +118,7 @@ pub(super) fn rename(sources: &mut [SourceRecording], taken: &[String]) {
         let mut candidates = numbers.by_ref().map(|number: usize| format!("{number:0width$}-{ending}"));
         let new = candidates.find(|candidate| !taken.contains(candidate)).unwrap_or_default();
         let new = if is_new_service { DeviceDraft::CRAWL_FILE.to_owned() } else { new };
-        print_notice(format!("{name} is called {new} from here on"));
+        print_notice(format!("{name} was renamed to {new}"));
         *name = new;
     }
 }

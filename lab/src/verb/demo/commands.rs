@@ -59,7 +59,7 @@ impl CommandRunner {
         let program =
             std::env::current_exe().context("cannot find this program").or_exit(ExitKind::System)?;
         // Process 1 of a container may never reap the children of an agent that was killed.
-        adopt_orphans().context("cannot adopt orphans").or_exit(ExitKind::System)?;
+        adopt_orphans().context("cannot adopt orphaned child processes").or_exit(ExitKind::System)?;
         Ok(Self { program, signals: ShutdownSignals::catch()?, pen: TermPainter::stdout(ColorChoice::Auto) })
     }
 

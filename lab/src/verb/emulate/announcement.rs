@@ -43,7 +43,7 @@ pub(super) fn examples(
 ) -> String {
     /// The number of devices with samples. More would scroll the first ones out of sight.
     const SHOWN: usize = 3;
-    let mut text = String::from("\nReady. Ctrl-C ends it. Try, in another terminal:\n");
+    let mut text = String::from("\nReady. Press Ctrl-C to stop. Try this in another terminal:\n");
     // Behind a shared port the commands need the number of the device, as the lines of JSON have it.
     for (number, device) in emulated.iter().enumerate().take(if share.is_some() { 0 } else { SHOWN }) {
         device.shared.with(|model, _| {

@@ -37,7 +37,7 @@ fn print_list(title: &str, items: impl Iterator<Item = String>, separator: &str)
 /// Prints the exit code of the command. Returns `on_failure` if that is not 0.
 pub(super) fn exit(status: ExitStatus, on_failure: ExitKind) -> Result<ExitKind, VerbError> {
     match status.code() {
-        None => Err(VerbError::new(ExitKind::Command, "the command was ended by a signal")),
+        None => Err(VerbError::new(ExitKind::Command, "the command was killed by a signal")),
         Some(code) if code == i32::from(NOT_STARTED_CODE) => {
             Err(VerbError::new(ExitKind::Command, "the command could not be started"))
         }

@@ -73,7 +73,7 @@ pub(super) fn run(args: &LabNodeArgs, forgets: bool) -> Result<ExitKind, VerbErr
     if args.names.is_empty() {
         for run in &other_labs_runs {
             print_notice(format!(
-                "a run on {} of another lab's file has not finished: {}",
+                "a run on {} that used another lab file has not finished: {}",
                 run.node,
                 run.lab.display()
             ));

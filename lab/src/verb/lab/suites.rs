@@ -101,7 +101,7 @@ fn prepare(args: &TestArgs) -> Result<PreparedTest, VerbError> {
         && plan.plugs.len() < 2
     {
         let words = format!(
-            "finding {} needs a node with several outlets on one device, and {name} has one",
+            "finding {} needs a node with several outlets on one device, but {name} has only one",
             finding.id
         );
         return Err(VerbError::new(ExitKind::Input, words));

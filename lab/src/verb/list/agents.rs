@@ -108,7 +108,7 @@ impl AgentRow {
             reasons.push(format!("this machine lacks its interpreter {name}"));
         }
         if self.devices.is_empty() {
-            reasons.push("no device lists it".to_owned());
+            reasons.push("no device lists this agent".to_owned());
         }
         if !self.missing.is_empty() {
             reasons.push(MissingNeed::describe(&self.missing));

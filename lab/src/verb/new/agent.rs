@@ -219,7 +219,7 @@ impl RealAgent {
         if !self.call.holds("{host}") {
             if value_of(&self.call, &["ip", "ipaddr"]).is_some() {
                 return Err(usage(
-                    "the agent's options name another host than --device; use the same name or address in both",
+                    "the agent's options name a different host than --device; use the same name or address in both",
                 ));
             }
             if let Some(name) = address_option.filter(|name| self.setting(name).is_none()) {
@@ -233,7 +233,7 @@ impl RealAgent {
             && !named.contains(&given)
         {
             return Err(usage(format!(
-                "the agent's options name another port than --device; use {other} in --device, or {given} in the agent's option"
+                "the agent's options name a different port than --device; use {other} in --device, or {given} in the agent's option"
             )));
         }
         self.port = self.port.or(named.first().copied());
@@ -344,7 +344,7 @@ impl RealAgent {
         let is_node = |option: &CallOption| option.name == "plug" && Some(option.value.as_str()) == node;
         match self.call.options.iter().find(|option| is_plug_option(option) && !is_node(option)) {
             Some(option) => Err(usage(format!(
-                "the agent's option `{}` names another plug than --plug, and fencelab switches only the plugs of --plug. If that plug is \
+                "the agent's option `{}` names a different plug than --plug, and fencelab switches only the plugs of --plug. If that plug is \
                  spare, give --plug the same value. If it is a network port, add it to --device. If it is neither, \
                  record the agent with `fencelab record`",
                 option.name
@@ -373,7 +373,7 @@ fn usage(words: impl std::fmt::Display) -> VerbError {
 
 pub(super) fn lacks_plug_option() -> VerbError {
     usage(
-        "no option of the agent holds the plug of --plug; add that option, \
+        "no option of the agent contains the plug given with --plug; add that option, \
          or leave --plug out if the device has only one",
     )
 }

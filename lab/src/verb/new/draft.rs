@@ -58,24 +58,24 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     if let Some(warning) = folder.notes.surplus.values().next() {
         let words = format!(
             "ANOTHER PLUG MAY BE OFF NOW, and no draft fits the recordings. {warning}\n\
-             If another plug has moved, restore that plug yourself, and fix the agent. Otherwise follow the advice above."
+             If another plug has changed state, restore that plug yourself, and fix the agent. Otherwise follow the advice above."
         );
         return Err(VerbError::new(ExitKind::Findings, words));
     }
     if !agent.has(Action::Status) {
         eprintln!(
-            "The agent reads no state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all plugs, and read the agent's requests with `fencelab show`."
+            "The agent never reads the power state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all plugs, and read the agent's requests with `fencelab show`."
         );
     }
     if !agent.call.holds_password() {
         eprintln!(
             "The agent was given no password. The emulated device does not know a password or a community that is built into \
-             the agent. Let the agent take it from an option, and repeat this command with --force."
+             the agent. Make the agent read it from an option, and repeat this command with --force."
         );
     }
     let words = format!(
         "the agent was not tested, because it does not work on any device learned from its recordings. The recordings are in {folder}, and \
-         `fencelab replay {folder}` checks a changed agent against them. Once you have fixed what is named above, \
+         `fencelab replay {folder}` checks a changed agent against them. Once you have fixed the problems above, \
          repeat this command",
         folder = folder.path.display()
     );

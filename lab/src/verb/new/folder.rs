@@ -76,7 +76,7 @@ impl Notes {
         let describe = |(plug, power): (&String, &Power)| {
             let advice = match self.outstanding(plug) {
                 Some(command) => format!(
-                    "The power command \"{command}\" is outstanding: the device may still carry it out. WATCH THE PLUG. \
+                    "The power command `{command}` is still pending: the device may still carry it out. WATCH THE PLUG. \
                      Once the plug has switched, run `fencelab new` again to restore it, or raise --settle to wait. If you \
                      know that the device will never carry the command out, add --forget."
                 ),
@@ -114,7 +114,7 @@ impl DraftFolder {
         if folder.notes.port != agent.port && !folder.notes.unrestored.is_empty() {
             let port = folder.notes.port.map_or("the usual port".to_owned(), |port| format!("port {port}"));
             let words =
-                format!("an earlier call has not restored a plug of the device at {port}; repeat that call");
+                format!("an earlier run did not restore a plug of the device at {port}; repeat that command");
             return Err(VerbError::new(ExitKind::Refused, words));
         }
         folder.notes.port = agent.port;

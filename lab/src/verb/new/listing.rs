@@ -58,7 +58,7 @@ impl Listing {
             return Vec::new();
         }
         ids.iter()
-            .map(|id| format!("plug {id} was {} and is {}", self.states(id), later.states(id)))
+            .map(|id| format!("plug {id} was {} and is now {}", self.states(id), later.states(id)))
             .collect()
     }
 

@@ -180,7 +180,7 @@ fn chosen_password(call: &CallTemplate, choice: &str) -> Result<Option<String>, 
         // The user may have typed the password itself, so the choice is not quoted.
         None => Err(VerbError::new(
             ExitKind::Usage,
-            "--password-in names no option of the agent; give the name of one, its position from 1 on, or `none`",
+            "--password-in names no option of the agent; give an option's name, its position (starting at 1), or `none`",
         )),
     }
 }

@@ -118,8 +118,7 @@ impl RecordingPlan {
         if let Some((plug, power)) =
             folder.notes.unrestored.iter().find(|(plug, _)| !plan.plugs.contains(plug))
         {
-            let words =
-                format!("an earlier call has not switched plug {plug} back {power}; add it to --plug");
+            let words = format!("an earlier run did not switch plug {plug} back {power}; add it to --plug");
             return Err(VerbError::new(ExitKind::Refused, words));
         }
 
@@ -168,7 +167,8 @@ impl RecordingPlan {
         }
         self.plugs.iter().try_for_each(|plug| agent.check_serves(plug))?;
         if self.state.is_none() && !agent.has(Action::Status) {
-            let question = format!("{} cannot read a state. Are the plugs on or off now?", agent.name());
+            let question =
+                format!("{} cannot read the power state. Are the plugs on or off now?", agent.name());
             let state = parse_state(&questions.ask(&question, "--state")?);
             self.state = Some(state.ok_or_else(|| VerbError::new(ExitKind::Usage, "answer `on` or `off`"))?);
         }
@@ -188,7 +188,7 @@ impl RecordingPlan {
     ) -> Result<(), VerbError> {
         if args.plug.len() == 1 {
             let plug = questions.ask(
-                "With a second spare plug, the emulated device is more exact. Type its name, or press Enter:",
+                "With a second spare plug, the emulated device is more accurate. Type its name, or press Enter:",
                 "--plug",
             )?;
             if !["", "n", "no", "none"].contains(&plug.as_str()) {
@@ -214,7 +214,7 @@ impl RecordingPlan {
         }
         for (plug, power) in &folder.notes.unrestored {
             eprintln!(
-                "  SWITCH {} back {power}, as it was before an earlier call",
+                "  SWITCH {} back {power}, as it was before an earlier run",
                 harmless(&describe_plug(plug))
             );
         }
@@ -234,7 +234,7 @@ impl RecordingPlan {
         print_left_out(agent);
         if args.link == Some(LinkName::Command) {
             eprintln!(
-                "The agent keeps the network of this machine, because the programs that it runs must reach the device."
+                "The agent keeps access to this machine's network, because the programs that it runs must reach the device."
             );
         }
         if agent.metadata.is_none() {
@@ -246,7 +246,7 @@ impl RecordingPlan {
         {
             eprintln!("The agent gets the plug in its option `{}`.", option.name);
         }
-        eprintln!("Each plug is put back as it was, also after a failure or Ctrl-C.");
+        eprintln!("Each plug is restored to its original state, even after a failure or Ctrl-C.");
     }
 }
 

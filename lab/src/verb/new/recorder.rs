@@ -80,7 +80,7 @@ impl RecordedCall {
     }
 
     pub(super) fn describe_failure(&self) -> String {
-        self.exit.map_or("has not worked".to_owned(), |code| format!("exited with {code}"))
+        self.exit.map_or("failed".to_owned(), |code| format!("exited with {code}"))
     }
 
     /// Returns the last line of text that the device has sent. The recorder has masked its secrets.
@@ -129,7 +129,7 @@ impl<'a> Recorder<'a> {
                 if counter.fetch_add(1, Ordering::SeqCst) == 0 {
                     eprintln!(
                         "fencelab: interrupted; the plugs are restored when this call of the agent has ended \
-                         (interrupt again to end it)"
+                         (interrupt again to kill the agent)"
                     );
                 }
             }

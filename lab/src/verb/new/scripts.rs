@@ -78,8 +78,10 @@ fn run(script: &str, variables: &[(String, String)]) -> Result<String, VerbError
     let output = shell.output().or_exit(ExitKind::Command)?;
     let secret = String::from_utf8_lossy(&output.stdout).trim_end().to_owned();
     if !output.status.success() || secret.lines().count() != 1 {
-        let words =
-            format!("the password script did not print one line ({}); try it by itself", output.status);
+        let words = format!(
+            "the password script did not print exactly one line ({}); run the script by hand to check it",
+            output.status
+        );
         return Err(VerbError::new(ExitKind::Command, words));
     }
     Ok(secret)

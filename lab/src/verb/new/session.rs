@@ -149,18 +149,19 @@ fn find_route(
     let links = Vec::from_iter(BTreeSet::from_iter(routes.iter().map(Route::link_name))).join(", ");
     let name = describe_plug(plan.first_plug());
     let what = if has_answer {
-        format!("the agent got no state of {name} over {links}")
+        format!("the agent could not read the state of {name} over {links}")
     } else {
-        format!("the agent ended without reaching the device (tried: {links})")
+        format!("the agent exited without reaching the device (tried: {links})")
     };
     let mut words = format!(
         "{what}, so nothing was switched:{quotation}\nCheck its options, or name the protocol with --link."
     );
     if !has_answer && recorder.agent.call.has_arguments() {
-        words += " If it reads only standard input, give its options there, as lines of NAME=VALUE.";
+        words += " If the agent reads only standard input, give its options there, as lines of NAME=VALUE.";
     }
     if plan.state.is_none() {
-        words += " If it has no working `status`, give the present state: --state on, or --state off.";
+        words +=
+            " If the agent has no working `status`, give the current state with --state on or --state off.";
     }
     if recorder.agent.may_lack_action {
         words += " If the option for its action is called neither `action` nor `option`, add that option with the value `status`.";
@@ -191,7 +192,7 @@ fn failed_first_order(order: &RecordedCall, plug: &str) -> VerbError {
     let words = format!(
         "`{}` of {} {}, so the plug was not switched any further.{}{}\n\
          If the device has accepted the command, fix the agent: it must exit with 0 on success, or a cluster \
-         takes each fencing for failed. Otherwise check its options.",
+         treats every fencing as failed. Otherwise check its options.",
         order.action,
         describe_plug(plug),
         order.describe_failure(),
@@ -205,7 +206,7 @@ fn check_interrupt(recorder: &Recorder<'_>) -> Result<(), VerbError> {
     if recorder.is_interrupted() {
         return Err(VerbError::new(
             ExitKind::Untested,
-            "interrupted; the same command records what is missing",
+            "interrupted; run the same command again to record what is missing",
         ));
     }
     Ok(())
@@ -285,7 +286,7 @@ impl Session<'_> {
             self.list = lists.into_inner().into_iter().max_by_key(|list| listing::ids(list).len());
             if self.watch.is_none() {
                 eprintln!(
-                    "  The agent does not list the states of all plugs, so fencelab cannot see whether another plug moves."
+                    "  The agent does not list the states of all plugs, so fencelab cannot see whether another plug changes state."
                 );
             }
         }
@@ -352,7 +353,7 @@ impl Session<'_> {
         // The round is saved first, so that a later call need not send the same command again.
         if self.has_outstanding_cycle(first) {
             let words =
-                format!("`reboot` of {} has failed after it had sent a command", describe_plug(first));
+                format!("`reboot` of {} failed after the agent had sent a command", describe_plug(first));
             return Err(VerbError::new(ExitKind::Command, words));
         }
         Ok(())
@@ -424,7 +425,7 @@ impl Session<'_> {
     fn known_state(&self, plug: &str) -> Result<Power, VerbError> {
         let state = self.states.get(plug).copied();
         state.ok_or_else(|| {
-            VerbError::new(ExitKind::Refused, format!("{} has no known state", describe_plug(plug)))
+            VerbError::new(ExitKind::Refused, format!("the state of {} is not known", describe_plug(plug)))
         })
     }
 
@@ -444,12 +445,12 @@ impl Session<'_> {
         if order.exit != Some(0) {
             let mut words = format!("`{action}` of {name} {} on the real device", order.describe_failure());
             if self.reads_state && state == Some(wanted) {
-                words += ", although the plug has followed. An agent must then exit with 0";
+                words += ", although the plug was switched. In that case, an agent must exit with 0";
             }
             words += &order.quotation;
             words += &self.describe_commands(plug, &order);
             if !self.recorder.agent.has_off_and_on() {
-                words += "\nIts metadata lists only `disable` and `enable`. If it takes `off` and `on`, list those there.";
+                words += "\nThe agent's metadata lists only `disable` and `enable`. If the agent accepts `off` and `on`, add them to the metadata.";
             } else if !self.reads_state || state != Some(wanted) {
                 words += &network_advice(self.recorder);
             }
@@ -460,7 +461,7 @@ impl Session<'_> {
                 "`{action}` reported success on the real device, but `status` does not show {name} as {wanted}. \
                  Fix the agent, or give a slow device more time with --settle.{}{}",
                 if self.recorder.agent.metadata.is_none() {
-                    " If it has no `status`, add --state."
+                    " If the agent has no `status`, add --state."
                 } else {
                     ""
                 },
@@ -575,8 +576,8 @@ impl Session<'_> {
             self.note_first_state(other)?;
         }
         let words = format!(
-            "ANOTHER PLUG HAS MOVED while the agent switched plug {plug}: {}.\n\
-             fencelab switches only the plugs of --plug, so restore any other one yourself.",
+            "ANOTHER PLUG HAS CHANGED STATE while the agent switched plug {plug}: {}.\n\
+             fencelab switches only the plugs given with --plug, so restore any other plug yourself.",
             self.recorder.agent.login.secrets.mask_known(&moved.join("; "))
         );
         Err(VerbError::new(ExitKind::Findings, words))

@@ -51,7 +51,7 @@ const OPTIONS: [(&str, &str, &str, StepParser); 12] = [
     ),
     ("wait", "", "Let the window of last_man_standing pass", |_, _| Ok(ClusterStep::Wait)),
     ("expect", "VOTES@NODE", "Set the expected votes at a node", |rules, text| {
-        let (votes, at) = text.split_once('@').context("name the node, too, as in 2@1")?;
+        let (votes, at) = text.split_once('@').context("name the node too, as in 2@1")?;
         Ok(ClusterStep::Expect(votes.parse::<u32>()?.into(), node(rules, at)?))
     }),
 ];
@@ -105,7 +105,7 @@ impl clap::Args for StepArgs {
             let option = Arg::new(name)
                 .long(name)
                 .help(help)
-                .help_heading("Steps, in their order, with ids or names of nodes")
+                .help_heading("Steps (run in the order given; nodes are ids or names)")
                 .action(ArgAction::Append);
             if value.is_empty() {
                 option.num_args(0).default_missing_value("")

@@ -205,7 +205,7 @@ impl<'a> UserCommand<'a> {
         for (placeholder, value) in values.into_iter().filter(|(it, _)| self.command.has_placeholder(it)) {
             let value = value.filter(|value| is_plain_name(value)).ok_or_else(|| {
                 format!(
-                    "the transcript has no single, plain value for {placeholder}; mark its action and plug \
+                    "the transcript has no value, several values or an unusable value for {placeholder}; mark its action and plug \
                      with `fencelab import`, or skip it with --exclude"
                 )
             })?;

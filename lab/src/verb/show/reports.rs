@@ -41,7 +41,8 @@ pub(super) fn render(
 
 fn read<T: DeserializeOwned>(path: &Path) -> Result<T, VerbError> {
     let bytes = output::read(path, InputKind::Report)?;
-    input::json(path.display(), &bytes, "the report is damaged; write it again").or_exit(ExitKind::Input)
+    input::json(path.display(), &bytes, "the report is damaged; generate the report again")
+        .or_exit(ExitKind::Input)
 }
 
 /// Joins an answer and the lines of its evidence.

@@ -80,7 +80,7 @@ pub(super) fn run(args: &InitArgs) -> Result<ExitKind, VerbError> {
         RUNNING => {
             return Err(VerbError::new(
                 ExitKind::Refused,
-                "`status` says that the service runs; stop it first, or fix `status` if it is stopped",
+                "`status` says that the service is running; stop the service first, or fix `status` if the service is already stopped",
             ));
         }
         // `timeout` exits with these codes if it cannot execute or cannot find the script.
@@ -103,7 +103,7 @@ pub(super) fn run(args: &InitArgs) -> Result<ExitKind, VerbError> {
             output::line(format!("ok     {action} while {before}"))?;
         } else {
             output::line(format!(
-                "wrong  {action} while {before}: exit {code}, then status {status}; LSB wants {right_codes:?}, then {status_after}"
+                "wrong  {action} while {before}: exit {code}, then status {status}; LSB requires {right_codes:?}, then {status_after}"
             ))?;
             exit = ExitKind::Findings;
         }

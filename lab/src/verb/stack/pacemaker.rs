@@ -43,7 +43,9 @@ pub(super) fn run(args: &PacemakerArgs) -> Result<ExitKind, VerbError> {
     // The exit code still has the result if nobody reads the lines.
     match stack_suite::run(&setup, &logs, &stop, &|line| drop(output::line(harmless(line)))) {
         Ok(true) => {
-            output::line("All holds: each node lost its power and came back, and the histories agree.")?;
+            output::line(
+                "All checks passed: each node lost its power and came back, and the histories agree.",
+            )?;
             Ok(ExitKind::Success)
         }
         Ok(false) => Ok(ExitKind::Findings),

@@ -100,6 +100,6 @@ pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
         SearchedPart::Quorum => format!("A partition became quorate {gains} times."),
         SearchedPart::Tickets | SearchedPart::Booth => format!("The ticket was granted {gains} times."),
     };
-    output::line(format!("All holds in {played} scenarios. {figures}"))?;
+    output::line(format!("All checks passed in {played} scenarios. {figures}"))?;
     Ok(if stop.is_requested() { ExitKind::Untested } else { ExitKind::Success })
 }

@@ -48,7 +48,7 @@ pub(super) fn run(args: &VqsimArgs) -> Result<ExitKind, VerbError> {
         |fits: fn(&VqsimComparison) -> bool| all.iter().filter(|(_, comparison)| fits(comparison)).count();
     let different = count(|comparison| !comparison.is_explained);
     output::line(format!(
-        "Of {} sequences, {} give the same result, {} do so with another order of messages, and {different} differ.\nIn {}, votequorum had two quorate partitions.",
+        "Of {} sequences, {} give the same result, {} give the same result with a different message order, and {different} differ.\nIn {}, votequorum had two quorate partitions.",
         all.len(),
         count(|comparison| comparison.is_same),
         count(|comparison| comparison.is_explained && !comparison.is_same),

@@ -58,7 +58,7 @@ impl RecordedDevices {
         if missing.is_empty() {
             return VerbError::new(
                 ExitKind::Untested,
-                format!("{path} gives no emulated device: {}", self.obstacle),
+                format!("fencelab cannot build an emulated device from {path}: {}", self.obstacle),
             );
         }
 

@@ -95,8 +95,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
         let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(
-            "one run of the command took {:.1} s, so the test may take {least} to {most} minutes. The most telling cases come \
-             first, and `--cases 40` ends after them",
+            "one run of the command took {:.1} s, so the test may take {least} to {most} minutes. The most important cases run first, and `--cases 40` stops after them",
             took.as_secs_f64()
         ));
     }
@@ -132,7 +131,7 @@ impl RecordedGoal {
         };
         if let Some((_, Some(code @ 1..))) = marked {
             let words = format!(
-                "the command in {name} failed with exit code {code}; the test needs a recording of a success"
+                "the command in {name} failed with exit code {code}; the test needs a recording of a successful run"
             );
             return Err(VerbError::new(ExitKind::Input, words));
         }
@@ -164,8 +163,7 @@ fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
         return Ok(());
     }
     let words = format!(
-        "the command was not tested, because it also tries to reach {}. A recording holds one device, so test the part \
-         of the command for each device by itself",
+        "the command was not tested, because it also tries to reach {}. A recording covers one device, so test the commands for each device separately",
         hosts.join(", ")
     );
     Err(VerbError::new(ExitKind::Untested, words))

@@ -44,7 +44,7 @@ pub(super) fn differences(results: &[RecordingResult], is_complete: bool) -> Res
             let Comparison { switching, identity, others, .. } = comparison;
             add(
                 "compared",
-                &format!("{switching} facts of switching, {identity} of identity, and {others} others"),
+                &format!("{switching} facts about switching, {identity} about identity, and {others} others"),
             );
             parts.push(text + &conclusion(comparison) + "\n");
         }
@@ -60,28 +60,32 @@ fn with_shape(fit: &DeviceFit) -> String {
 fn conclusion(comparison: &Comparison) -> String {
     let has = |weight| comparison.count(weight) > 0;
     let words = match comparison.verdict() {
-        FitVerdict::Fits => "fits: nothing differs on the way to switching",
+        FitVerdict::Fits => "fits: nothing differs that affects switching",
         FitVerdict::FitsInPart if comparison.switching == 0 => {
             "fits in part: the identity agrees, but switching was not compared"
         }
         FitVerdict::FitsInPart => "fits in part: nothing differs, but a part of switching was not compared",
         FitVerdict::Unidentified => {
-            "unidentified: switching agrees as the standard prescribes it, but the recording names no vendor"
+            "unidentified: switching follows the standard, but the recording names no vendor"
         }
-        FitVerdict::Differs if comparison.is_other_vendor => "differs: the recording is of another vendor",
-        FitVerdict::Differs if !has(DifferenceWeight::Identity) => "differs on the way to switching",
+        FitVerdict::Differs if comparison.is_other_vendor => {
+            "differs: the recording is from another vendor's device"
+        }
+        FitVerdict::Differs if !has(DifferenceWeight::Identity) => {
+            "differs in behaviour that affects switching"
+        }
         FitVerdict::Differs if has(DifferenceWeight::Switching) => {
-            "differs in identity and on the way to switching"
+            "differs in identity and in behaviour that affects switching"
         }
         FitVerdict::Differs => "differs in identity",
         FitVerdict::NotCompared => {
-            "not compared: the recording has nothing of this device's switching or identity"
+            "not compared: the recording shows nothing about this device's switching or identity"
         }
     };
     let is_other_version = comparison.verdict().is_accepted() && has(DifferenceWeight::Version);
     format!(
         "{words}{}",
-        if is_other_version { "; the recording is of another model or firmware" } else { "" }
+        if is_other_version { "; the recording is from another model or firmware" } else { "" }
     )
 }
 

@@ -179,7 +179,7 @@ impl DeviceRound<'_> {
         }
         // A walk of a standard MIB with Net-SNMP's sysObjectID names no vendor.
         let said = self.fencelab(&format!("verify {} walk.snmprec", self.spec.id), &[8])?;
-        if !said.contains("fits: nothing differs") && !said.contains("unidentified: switching agrees") {
+        if !said.contains("fits: nothing differs") && !said.contains("unidentified: switching follows") {
             return Err(format!("verify of the walk:\n{said}"));
         }
         Ok("walk.snmprec".to_owned())

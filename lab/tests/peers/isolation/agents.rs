@@ -227,7 +227,7 @@ fn without_user_namespaces_there_is_one_warning_and_new_asks_first() {
         site.fixture.run_command(&mut site.fixture.shell(&format!("unshare --user \"$0\" {line}")))
     };
 
-    run(&site.new_line("")).assert_exit(Exit::Refused).assert_prints("with the network of this machine");
+    run(&site.new_line("")).assert_exit(Exit::Refused).assert_prints("with access to this machine's network");
     assert_eq!(site.fixture.read("starts"), "");
 
     for line in [site.new_line("--yes"), "hunt ./fence_web ./strip --action off --cases 3".to_owned()] {

@@ -71,7 +71,10 @@ fn assert_nothing_is_published(asks: bool, files: impl Fn(&mut WordPlanter) -> V
         words.extend(["-o", "new/device"]);
         if asks {
             let said = contribute(folder.path(), &words, 4);
-            assert!(said.contains("nobody has decided") && !folder.path().join("new").exists(), "{said}");
+            assert!(
+                said.contains("neither kept nor replaced") && !folder.path().join("new").exists(),
+                "{said}"
+            );
             words.push("--replace-rest");
         }
         let (exit, said) = contribute_with_any_exit(folder.path(), &words);

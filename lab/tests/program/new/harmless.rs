@@ -4,7 +4,7 @@ use super::{AGENT, AGREED, PASSWORD, SHORT_TEST, Site, USUAL};
 use crate::fixture::{Exit, Run};
 use crate::process::ask;
 
-const OUTSTANDING: &str = "NOT RESTORED: plug 3 was on. The power command \"off\" is outstanding";
+const OUTSTANDING: &str = "NOT RESTORED: plug 3 was on. The power command `off` is still pending";
 
 impl Site {
     /// Returns a site whose agent has no list, and has these further changes.
@@ -108,7 +108,7 @@ fn the_command_of_a_failed_reboot_is_outstanding_and_is_not_sent_again() {
     let site = Site::new();
 
     let run = site.run_misbehaving("AFTER", "reboot", "put 3 on");
-    run.assert_exit(Exit::Refused).assert_prints("\"cycle\" is outstanding");
+    run.assert_exit(Exit::Refused).assert_prints("`cycle` is still pending");
     let switched = site.switched();
 
     site.run(&format!("{AGREED} --forget")).assert_prints("Restored: plug 3 is on.");
@@ -164,7 +164,7 @@ fn a_command_for_another_plug_is_quoted_and_not_sent_again() {
 
     let run = site.run_misbehaving("AFTER", "off", "put 4 off");
 
-    run.assert_exit(Exit::Findings).assert_prints("ANOTHER PLUG MAY HAVE MOVED");
+    run.assert_exit(Exit::Findings).assert_prints("ANOTHER PLUG MAY HAVE CHANGED STATE");
     run.assert_prints(r#"> PUT /outlets/4 {"power": "OFF"}"#).assert_never_prints("draft");
     assert_eq!(site.switched(), "3 off, 4 off, 3 on");
 }
@@ -173,14 +173,14 @@ fn a_command_for_another_plug_is_quoted_and_not_sent_again() {
 fn a_reboot_that_switches_another_plug_is_quoted() {
     let run = Site::without_list(&[]).run_misbehaving("AFTER", "reboot", "put 4 off");
 
-    run.assert_exit(Exit::Findings).assert_prints("`reboot` of plug 3 has sent a command for another plug");
+    run.assert_exit(Exit::Findings).assert_prints("`reboot` of plug 3 sent a command for another plug");
 }
 
 #[test]
 fn the_commands_of_an_off_that_misses_its_plug_are_quoted() {
     let run = Site::without_list(&[]).run_misbehaving("BEFORE", "off", "put 4 off; exit");
 
-    run.assert_prints("Check that none has moved ANOTHER PLUG:").assert_prints("> PUT /outlets/4");
+    run.assert_prints("Check that none of them switched ANOTHER PLUG:").assert_prints("> PUT /outlets/4");
 }
 
 #[test]

@@ -320,7 +320,7 @@ fn reboot_verifies_off_and_then_does_its_best_to_switch_on() {
     let mut fake = ScriptedFence { deaf_to: Some(WantedState::On), ..ScriptedFence::with(&[("1", true)]) };
     let ran = play(&mut fake, FenceAction::Reboot, &[]);
     assert_eq!(ran.done, success("Success: Rebooted"));
-    assert!(ran.stderr.contains("does not come on again"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("did not come on again"), "{}", ran.stderr);
 }
 
 #[test]

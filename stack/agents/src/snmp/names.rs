@@ -28,7 +28,10 @@ pub(crate) fn unique_plug(
         several => {
             let count = several.len();
             let several: Vec<String> = several.iter().map(|numbers| notation.show(numbers)).collect();
-            format!("{plug} is the name of {count} plugs ({}); give the number", several.join(", "))
+            format!(
+                "{plug} is the name of {count} plugs ({}); use the plug's number instead",
+                several.join(", ")
+            )
         }
     };
     Err(AgentFailure::permanent(FailedStep::Command, message))

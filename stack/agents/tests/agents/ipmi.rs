@@ -261,7 +261,7 @@ fn an_order_that_is_acknowledged_but_not_done_is_a_failure() {
     );
     let ran = play(&mut ignoring("on"), "fence_ipmilan", &["-o", "reboot"]);
     expect(&ran, 0, "Success: Rebooted\n");
-    assert!(ran.outcome.stderr.contains("does not come on again"), "{ran:?}");
+    assert!(ran.outcome.stderr.contains("did not come on again"), "{ran:?}");
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn cycle_of_a_node_that_is_off_is_refused_in_words() {
     expect_failure(
         &play(&mut bmc, "fence_ipmilan", &["-o", "reboot", "-m", "cycle"]),
         "command",
-        "which many devices do not cycle; method=onoff",
+        "cannot cycle a plug that is off; use method=onoff",
     );
 }
 

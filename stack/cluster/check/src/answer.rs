@@ -202,7 +202,7 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
             format!("Try lanplus=1 first, which most BMCs need. {}", cause.advice)
         }
         None if !cause.advice.is_empty() => cause.advice.clone(),
-        None if fencing.outcome.is_success() => "Nothing, if that was intended.".to_owned(),
+        None if fencing.outcome.is_success() => "No action is needed if the fencing was intended.".to_owned(),
         None => "Add the logs of all nodes.".to_owned(),
     };
 

@@ -30,10 +30,10 @@ pub enum CheckError {
     #[error(transparent)]
     Cib(#[from] ConfigError),
     /// There is nothing to check.
-    #[error("it has neither a configuration nor a log")]
+    #[error("the input has neither a configuration nor a log")]
     NoInput,
     /// There are only logs, so no device is known.
-    #[error("a probe needs the configuration, and there are only logs; add the CIB")]
+    #[error("a probe needs the configuration, but the input has only logs; add the CIB")]
     NothingToProbe,
     /// corosync would refuse the syntax of its file.
     #[error("corosync.conf: {0}")]
@@ -43,7 +43,7 @@ pub enum CheckError {
     OtherCluster,
     /// The cluster is larger than the limits.
     #[error(
-        "it has more than {MEMBERS_MAX} cluster nodes, {NODES_MAX} nodes in all, or {DEVICES_MAX} fence devices"
+        "the cluster has more than {MEMBERS_MAX} cluster nodes, {NODES_MAX} nodes in all, or {DEVICES_MAX} fence devices"
     )]
     TooLarge,
 }

@@ -52,19 +52,21 @@ pub enum InputError {
     #[error(transparent)]
     Document(#[from] fencelab_cib::Error),
     /// It is an XML document, but not a CIB.
-    #[error("it is <{0}>, not a whole CIB; save one with `pcs cluster cib FILE` or `cibadmin --query`")]
+    #[error(
+        "the XML's root element is <{0}>, so it is not a whole CIB; save the CIB with `pcs cluster cib FILE` or `cibadmin --query`"
+    )]
     NotCib(String),
     /// It is an archive or folder without a CIB or a log.
-    #[error("it holds no cib.xml and no log of a cluster; pass the files themselves, or a cluster report")]
+    #[error("it contains no cib.xml and no cluster log; pass the files themselves, or a cluster report")]
     NoCib,
     /// It is a text without anything that the check reads.
     #[error(
-        "there is no configuration and no log of a cluster in it; pass the output of `pcs config`, \
+        "the input contains no cluster configuration and no cluster log; pass the output of `pcs config`, \
          `crm configure show` or `cibadmin --query`"
     )]
     NotRecognised,
     /// It has more statements than the limit.
-    #[error("it has more than {} lines of configuration; pass the CIB as XML", paste::STATEMENTS_MAX)]
+    #[error("the input has more than {} lines of configuration; pass the CIB as XML", paste::STATEMENTS_MAX)]
     TooLong,
     /// This machine has no CIB.
     #[error(
@@ -180,7 +182,7 @@ impl InputReader {
                 self.draft.remark(format!("The commands in {source} do not change fencing."))
             }
             TextContent::Unknown => {
-                self.draft.skip(source, &"it has no configuration and no log of a cluster.")
+                self.draft.skip(source, &"it contains no cluster configuration and no cluster log.")
             }
         }
         Ok(())

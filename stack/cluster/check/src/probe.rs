@@ -214,8 +214,9 @@ fn list_targets<'a>(plans: &'a [NodePlan<'a>]) -> Vec<Vec<ProbeTarget<'a>>> {
 
 /// Returns the text that names the programs and the hosts which a probe will use.
 fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
-    let mut text =
-        format!("Asking the real devices from {from}. Only the actions status, list and monitor are used:\n");
+    let mut text = format!(
+        "Asking the real devices from {from}. Only the actions `status`, `list` and `monitor` are used:\n"
+    );
     for targets in devices {
         let candidate = targets[0].candidate;
         let hosts = BTreeSet::from_iter(targets.iter().filter_map(|target| target.candidate.address));

@@ -286,7 +286,7 @@ fn find_obstacle(candidate: &DeviceCandidate<'_>, known: &[CheckFinding]) -> Opt
     // The emulated device brings its own disks. Only newer agents find the real ones without this option.
     let is_required = candidate.options.metadata?.parameters.get("devices")?.is_required;
     (is_required && candidate.options.explicit("devices").is_none())
-        .then(|| "it lacks the option devices, without which older agents fail".to_owned())
+        .then(|| "it lacks the option `devices`, without which older agents fail".to_owned())
 }
 
 fn plan_call(node: &str, candidate: &DeviceCandidate<'_>, action: &str, is_pacemaker_3: bool) -> PlannedCall {

@@ -201,7 +201,9 @@ impl NodeReport {
 
         match (self.fenceable, times) {
             (NodeFenceability::Yes, Some(times)) => format!("fenced in {times}"),
-            (NodeFenceability::Unknown, Some(times)) => format!("unknown; if its devices know it, {times}"),
+            (NodeFenceability::Unknown, Some(times)) => {
+                format!("unknown; {times} if its devices know this node")
+            }
             (NodeFenceability::Yes | NodeFenceability::Unknown, None) => "unknown".to_owned(),
             (NodeFenceability::No, _) => "cannot be fenced".to_owned(),
             (NodeFenceability::Guest, _) => "a guest, fenced by stopping its resource".to_owned(),

@@ -91,8 +91,7 @@ impl WalkedDevice {
         let families = self.family_names().join(", ");
         if survey.families.is_empty() {
             return vec![format!(
-                "the MIB of this walk is unknown, so nothing switches; `fencelab learn` finds out what does from a recorded \
-                 off and on, or add the family as docs/devices/pdus.md describes"
+                "the MIB of this walk is unknown, so nothing switches; record an `off` and an `on` for `fencelab learn`, or add the family as docs/devices/pdus.md describes"
             )];
         }
         if survey.switched.is_empty() {
@@ -102,15 +101,13 @@ impl WalkedDevice {
                 (_, Some(false)) => "this is a metered PDU".to_owned(),
                 (0, Some(true)) => "the walk lacks the table of outlets that this model has".to_owned(),
                 (0, None) => {
-                    "the walk has no table of outlets: it is that of a metered PDU or of another kind of \
-                              device, or it is incomplete"
+                    "the walk has no table of outlets, so either the walk is incomplete, or the device is a metered PDU or not a PDU"
                         .to_owned()
                 }
                 // The device itself says that an outlet cannot be switched.
                 _ if survey.is_denied => "this is a metered PDU".to_owned(),
                 (count, _) => format!(
-                    "the walk shows no switch for its {count} outlets: this is a metered PDU, unless the walk is \
-                     incomplete; then walk all of 1.3.6.1.4.1{}",
+                    "the walk shows no switch for its {count} outlets, so this is a metered PDU, unless the walk is incomplete. In that case, walk all of 1.3.6.1.4.1{}",
                     self.model_advice()
                 ),
             };
@@ -207,7 +204,9 @@ fn remarks(outlet: &SurveyedOutlet) -> Vec<String> {
     let unclear = outlet.unclear.iter();
     let mut remarks: Vec<String> = unclear
         .map(|value| {
-            format!("{value}, which is neither on nor off; that is shown until the plug is switched")
+            format!(
+                "{value}, which is neither on nor off; the device shows this value until the plug is switched"
+            )
         })
         .collect();
     let mut disagree = |others: &[&str], power: &str| {
@@ -219,7 +218,7 @@ fn remarks(outlet: &SurveyedOutlet) -> Vec<String> {
     match outlet.is_on() {
         Some(true) => disagree(&outlet.off, "on"),
         Some(false) => disagree(&outlet.on, "off"),
-        None => remarks.push("the walk does not show its power; it starts as on".to_owned()),
+        None => remarks.push("the walk does not show its power state, so the plug starts as on".to_owned()),
     }
     remarks
 }

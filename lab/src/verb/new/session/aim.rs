@@ -97,7 +97,12 @@ impl Session<'_> {
         let Some(name) = self.doubtful_plug.take() else { return Ok(()) };
         let call = self.status(&name);
         if call.state() == Some(Power::On) {
-            return Err(ignored_plug(plug, &name, &call, "Its `on` may have started ANOTHER PLUG."));
+            return Err(ignored_plug(
+                plug,
+                &name,
+                &call,
+                "The agent's `on` may have switched on ANOTHER PLUG.",
+            ));
         }
         Ok(())
     }
@@ -125,7 +130,7 @@ impl Session<'_> {
         };
         if !plug.is_empty() && !surplus.iter().all(is_explained) {
             let words = format!(
-                "`off` of plug {plug} has sent more requests than `on`. Check that none has moved ANOTHER PLUG:{}",
+                "`off` of plug {plug} sent more requests than `on`. Check that none of them switched ANOTHER PLUG:{}",
                 String::from_iter(surplus.into_iter().map(SentRequest::quote))
             );
             eprintln!("fencelab: warning: {}", harmless_lines(&words));
@@ -150,7 +155,7 @@ impl Session<'_> {
         let Some([own, other]) = found else { return Ok(()) };
 
         let words = format!(
-            "ANOTHER PLUG MAY HAVE MOVED (right-plug): `{action}` of {} has sent a command for another plug:{}\n\
+            "ANOTHER PLUG MAY HAVE CHANGED STATE (right-plug): `{action}` of {} sent a command for another plug:{}\n\
              The same command for its own plug is:{}\n\
              Check that plug, and restore it yourself. Then fix the agent.",
             describe_plug(plug),
@@ -168,7 +173,7 @@ impl Session<'_> {
             return String::new();
         }
         let quotes = String::from_iter(sent.into_iter().take(QUOTED_LIMIT).map(SentRequest::quote));
-        format!("\nIt has sent these requests. Check that none has moved ANOTHER PLUG:{quotes}")
+        format!("\nThe agent sent these requests. Check that none of them switched ANOTHER PLUG:{quotes}")
     }
 
     /// Returns whether a call has sent a command that `off` or `on` of this plug has sent too.

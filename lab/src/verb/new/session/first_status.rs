@@ -30,7 +30,7 @@ impl Session<'_> {
         let Some(failure) = self.failure_on_replay(&recordings) else { return Ok(()) };
         let mut events = recordings.iter().flat_map(|recording| &recording.events);
         let cause = match events.find_map(|event| event.extra.get(OMITTED)?.as_str()) {
-            Some(why) => format!("The recorder has left out {why}."),
+            Some(why) => format!("The recorder left out {why}."),
             None => "The agent must send the same requests in each call, apart from ids that the device only repeats, and must \
                      take its login from options. A checksum over an id, or encryption, prevents a replay."
                 .to_owned(),

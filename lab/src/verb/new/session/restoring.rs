@@ -87,12 +87,12 @@ impl Session<'_> {
         for (plug, power) in self.folder.notes.unrestored.clone() {
             let name = describe_plug(&plug);
             if let Err(quotation) = self.restore_plug(&plug, power) {
-                failures.push(format!("the agent has not switched {name} back {power}{quotation}"));
+                failures.push(format!("the agent did not switch {name} back {power}{quotation}"));
             } else if self.folder.notes.outstanding(&plug).is_some() {
-                failures.push(format!("{name} is {power} now, but may not stay so"));
+                failures.push(format!("{name} is {power} now, but may still change state"));
             } else {
                 let doubt =
-                    if self.reads_state { "" } else { " The agent cannot confirm that, so check it." };
+                    if self.reads_state { "" } else { " The agent cannot confirm that, so check the plug." };
                 eprintln!("Restored: {name} is {power}.{doubt}");
                 self.folder.notes.unrestored.remove(&plug);
                 self.folder.notes.orders.remove(&plug);

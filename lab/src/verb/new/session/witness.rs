@@ -35,7 +35,7 @@ impl Session<'_> {
             return Ok(());
         }
         let words = format!(
-            "THE AGENT REPORTS OFF FOR A MACHINE THAT HAS POWER, so it may have switched another plug than {name}. \
+            "THE AGENT REPORTS OFF FOR A MACHINE THAT HAS POWER, so it may have switched a plug other than {name}. \
              Check the cabling, and how the agent numbers its plugs."
         );
         Err(VerbError::new(ExitKind::Findings, words))

@@ -165,7 +165,8 @@ impl<'s> OutletTables<'s> {
                 return Ok(outlet);
             }
             let form = family.index.join(&family.separator).to_uppercase();
-            let message = format!("plug {plug}: no such device has this plug; a plug is {form}, or a name");
+            let message =
+                format!("plug {plug} is not valid for this kind of device; a plug is {form}, or a name");
             return Err(AgentFailure::permanent(FailedStep::Options, message));
         }
 
@@ -186,7 +187,7 @@ impl<'s> OutletTables<'s> {
             let plugs: Vec<String> =
                 named.iter().map(|outlet| outlet.name(width, &family.separator)).collect();
             message = format!(
-                "{plug} is the name of {} plugs ({}); give the number",
+                "{plug} is the name of {} plugs ({}); use the plug's number instead",
                 plugs.len(),
                 plugs.join(", ")
             );
@@ -245,7 +246,7 @@ impl<'s> OutletTables<'s> {
                 ));
             }
         }
-        Ok((OutletReading::Absent("it has neither a state nor a name".to_owned()), ""))
+        Ok((OutletReading::Absent("the outlet has neither a state nor a name".to_owned()), ""))
     }
 
     /// Returns the state of an outlet. It is off only if no other column objects, such as by a pending order.
@@ -323,8 +324,7 @@ impl<'s> OutletTables<'s> {
                 None => {}
                 Some(value) if confirms_itself && column.state(&value) == OutletState::Undocumented => {
                     let message = format!(
-                        "{} is {}, which is not a documented state; with this firmware the object may be something \
-                         else, so nothing is written",
+                        "{} is {}, which is not a documented state; with this firmware the object may have a different meaning, so nothing is written",
                         column.name,
                         type_name(&value)
                     );

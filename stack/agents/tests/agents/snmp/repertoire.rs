@@ -223,7 +223,7 @@ fn a_name_must_be_that_of_one_plug() {
     let mut bench =
         SnmpBench::overriding(&RACK_PDU, "1.3.6.1.4.1.318.1.1.12.3.5.1.1.2.9", Value::text("Outlet 7"));
     let ran = bench.play("fence_apc_snmp", &["-n", "Outlet 7", "-o", "off"]);
-    expect_failure(&ran, "command", "Outlet 7 is the name of 2 plugs (7, 9); give the number");
+    expect_failure(&ran, "command", "Outlet 7 is the name of 2 plugs (7, 9); use the plug's number");
     assert!(bench.orders().is_empty());
 
     let mut bench =

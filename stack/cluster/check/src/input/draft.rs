@@ -137,7 +137,7 @@ impl InputDraft {
     /// Replaces the configuration by a whole CIB.
     pub(super) fn set_whole_cib(&mut self, source: &str, cib: Element) {
         if !self.cib.is_empty() {
-            self.remark(format!("The CIB in {source} replaces the configuration before it."));
+            self.remark(format!("The CIB in {source} replaces the configuration that was read earlier."));
         }
         self.cib = CibDraft::from_document(cib);
         // What was not understood need not have been about the CIB.

@@ -74,10 +74,7 @@ pub(super) fn read_stream(
         }
     })?;
     if let Some(number) = first_lost {
-        draft.add_unread(
-            format!("line {number} and later of {source}"),
-            UnreadSubject::Part(ConfigPart::Devices),
-        );
+        draft.add_unread(format!("{source} from line {number} on"), UnreadSubject::Part(ConfigPart::Devices));
     }
     let content = PasteReader::read(draft, source, configuration.as_bytes(), false)?;
     Ok(if has_logs { TextContent::Used } else { content })
@@ -162,7 +159,7 @@ impl<'a> PasteReader<'a> {
         let has_logs = lines.iter().any(|line| line.is_log);
         note_shown_files(draft, source, &lines);
         if lines.iter().any(|line| line.is_comment && line.command().is_some_and(commands::is_tool_call)) {
-            draft.remark(format!("The commands after `#` in {source} were read as comments."));
+            draft.remark(format!("In the input `{source}`, the commands after `#` were read as comments."));
         }
         let has_commented_output =
             lines.windows(2).any(|pair| asks_for_output(&pair[0]) && pair[1].is_comment);
@@ -172,7 +169,9 @@ impl<'a> PasteReader<'a> {
             .filter_map(|line| line.text.strip_prefix('#'))
             .any(|text| indirect::has_changing_call(text.trim()))
         {
-            draft.remark(format!("The `#` before commands in {source} was read as root's shell prompt."));
+            draft.remark(format!(
+                "In the input `{source}`, a `#` before a command was read as root's shell prompt."
+            ));
         }
 
         let mut reader = Self {

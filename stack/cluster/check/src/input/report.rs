@@ -157,7 +157,7 @@ impl<'a> ReportFiles<'a> {
                     self.size += bytes.len();
                     if self.size > KEPT_MAX {
                         let error =
-                            "its CIBs and settings are larger than 256 MiB in all; name one of the CIBs";
+                            "its CIBs and settings are larger than 256 MiB in total; name one of the CIBs";
                         return Err(io::Error::other(error).into());
                     }
                     self.kept.insert(path, (role, bytes));

@@ -38,7 +38,7 @@ pub(super) fn decompress<'a>(stream: impl Read + 'a) -> io::Result<Box<dyn Read 
             Box::new(lzma_rust2::XzReader::new_mem_limit(stream, true, XZ_MEMORY_KIB_MAX))
         }
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [b'P', b'K', 3, 4, ..] => {
-            return Err(io::Error::other("it is packed with zip or zstd; unpack it first"));
+            return Err(io::Error::other("it is compressed with zip or zstd; unpack it first"));
         }
         _ => Box::new(stream),
     })
@@ -56,7 +56,7 @@ struct EarlyEnd;
 
 impl Read for EarlyEnd {
     fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
-        Err(io::Error::other("the archive ends too early; copy it again"))
+        Err(io::Error::other("the archive is truncated; copy it again"))
     }
 }
 

@@ -8,7 +8,7 @@ const NAMES: [(CauseKind, &str); 15] = [
     (CauseKind::BadOption, "a wrong option"),
     (CauseKind::ToolMissing, "a missing program"),
     (CauseKind::DeviceUnreachable, "a wrong address or closed port"),
-    (CauseKind::NoAnswer, "a silent device"),
+    (CauseKind::NoAnswer, "a device that does not answer"),
     (CauseKind::ConnectionLost, "a dropped connection"),
     (CauseKind::CertificateRefused, "an untrusted certificate"),
     (CauseKind::WrongProtocol, "a wrong lanplus or cipher"),
@@ -18,7 +18,7 @@ const NAMES: [(CauseKind, &str); 15] = [
     (CauseKind::DiskUnusable, "an unusable disk"),
     (CauseKind::ReservationFailed, "a disk that refuses reservations"),
     (CauseKind::DeviceError, "a busy device"),
-    (CauseKind::PowerUnchanged, "slow or stuck power"),
+    (CauseKind::PowerUnchanged, "a power state that changes slowly or not at all"),
     (CauseKind::AgentCrashed, "another answer that the agent does not expect"),
 ];
 

@@ -214,13 +214,13 @@ causes! {
         "Give each node its role, identity or service account, or give the device a login.",
     TooManyMachines "too-many-machines" []
         "The agent reports that DEVICE has more virtual machines than the device can list in one response: DETAIL."
-        "Set the option filter, or use an account that sees only the nodes. fence_vmware_rest says this for any HTTP status 400, so check a filter that is already set.",
+        "Set the option `filter`, or use an account that sees only the nodes. fence_vmware_rest says this for any HTTP status 400, so check a filter that is already set.",
     WrongPowerState "wrong-power-state" [LyingOption]
         "DEVICE refused the command in the present state of the machine: DETAIL."
         "A machine that is off cannot be cycled, so use method=onoff. If it was just switching, raise power_wait.",
     BlockedLocally "blocked-locally" []
         "The node itself denied the agent a file or a connection: DETAIL."
-        "Check the rights of that file, and look for denials of SELinux with `ausearch -m avc`.",
+        "Check the permissions of that file, and look for SELinux denials with `ausearch -m avc`.",
     NoMetadata "no-metadata" [UnknownAgent]
         "A fence agent is not installed, or fails when asked for its metadata: DETAIL."
         "Run the agent with `-o metadata` on each node, and install the agent or its missing library.",

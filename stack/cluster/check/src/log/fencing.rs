@@ -124,9 +124,9 @@ impl LoggedFencing {
             (Some(node), _, Some("off")) => format!("Power-off of {node}"),
             (Some(node), _, Some("on")) => format!("Unfencing of {node}"),
             (Some(node), ..) => format!("Fencing of {node}"),
-            (None, Some(device), Some(action)) => format!("The {action} of {device}"),
+            (None, Some(device), Some(action)) => format!("The `{action}` action of {device}"),
             (None, Some(device), None) => format!("Run of {device}"),
-            (None, None, Some(action)) => format!("The {action} of a device"),
+            (None, None, Some(action)) => format!("The `{action}` action of a device"),
             (None, None, None) => "Setup of fencing".to_owned(),
         };
         match &self.time {

@@ -234,12 +234,14 @@ fn describe(event: &LogEvent) -> (StepKind, String) {
         (Fact::WaitsForAll, _) => (Progress, "corosync waits for all nodes".to_owned()),
         (Fact::QuorumAcquired, _) => (Success, "The partition has quorum again".to_owned()),
         (Fact::WatchdogWarning, _) => (Trigger, format!("sbd warns: {text}")),
-        (Fact::Complaint(CauseKind::AgentTimeout), _) => (Failure, format!("The action {action} times out")),
+        (Fact::Complaint(CauseKind::AgentTimeout), _) => {
+            (Failure, format!("The action `{action}` times out"))
+        }
         (Fact::FailureCounted, _) => (Failure, format!("{} has failed", event.resource)),
         (Fact::WatchdogRefused | Fact::Complaint(_), _) => (Failure, text.clone()),
         (Fact::DeviceKnown, _) => (Progress, format!("{device} is a fence device")),
         (Fact::ResourceFailed, _) => {
-            (Failure, format!("The {action} of {} fails{by}{result}", event.resource))
+            (Failure, format!("The `{action}` action of {} fails{by}{result}", event.resource))
         }
         (Fact::ResourceStarted, _) => (Success, format!("{} starts{by}", event.resource)),
         (Fact::NoDeviceDefined, _) => (Failure, "The scheduler finds no fence device".to_owned()),
@@ -250,26 +252,26 @@ fn describe(event: &LogEvent) -> (StepKind, String) {
             (Trigger, format!("The scheduler decides to fence {target}{}", part(": ", text)))
         }
         (Fact::Requested, _) if event.client.is_empty() => {
-            (Progress, format!("The action {action} is requested for {target}"))
+            (Progress, format!("The action `{action}` is requested for {target}"))
         }
         (Fact::Requested, _) => {
-            (Progress, format!("{} requests the action {action} for {target}", event.client))
+            (Progress, format!("{} requests the action `{action}` for {target}", event.client))
         }
         (Fact::Listed, _) => (Progress, format!("{device} lists its plugs")),
         (Fact::Eligible, _) => (Progress, format!("{device} can fence {target} ({text})")),
         (Fact::NotEligible, _) => (Progress, format!("{device} cannot fence {target} ({text})")),
         (Fact::Delegated, _) => {
-            (Progress, format!("{} is asked to run {action}{}", event.by, part(" with ", device)))
+            (Progress, format!("{} is asked to run `{action}`{}", event.by, part(" with ", device)))
         }
         (Fact::Delayed, _) => (Progress, format!("{device} waits for {text}")),
         (Fact::WaitsForWatchdog, _) => {
             (Progress, format!("The cluster waits {text} for the watchdog of {target}"))
         }
         (Fact::ResetReceived, _) if event.by.is_empty() => {
-            (Progress, format!("sbd obeys the command {action} on its disk"))
+            (Progress, format!("sbd obeys the command `{action}` on its disk"))
         }
         (Fact::ResetReceived, _) => {
-            (Progress, format!("sbd finds the command {action} from {} on its disk", event.by))
+            (Progress, format!("sbd finds the command `{action}` from {} on its disk", event.by))
         }
         (Fact::SelfReset, _) => (Success, "sbd resets the node".to_owned()),
         (Fact::AgentSaid, _) => {
@@ -285,10 +287,10 @@ fn describe(event: &LogEvent) -> (StepKind, String) {
         }
         (Fact::ListFailed, _) => (Failure, format!("{device} cannot list its plugs")),
         (Fact::DeviceChecked | Fact::DeviceEnded, Some(true)) => {
-            (Success, format!("{device} reports success for {action}"))
+            (Success, format!("{device} reports success for `{action}`"))
         }
         (Fact::DeviceChecked | Fact::DeviceEnded, _) => {
-            (Failure, format!("{device} fails at {action}{}", part(" with the result ", &event.result)))
+            (Failure, format!("{device} fails to run `{action}`{}", part(" with the result ", &event.result)))
         }
         (Fact::Confirmed, _) => (Success, format!("Someone confirms that {target} is down")),
         (Fact::Ended | Fact::Summary, Some(true)) => {

@@ -280,7 +280,7 @@ fn slow_monitor(id: &str, seconds: u64, has_ended: bool, limit: u32) -> CheckFin
 }
 
 fn unexplained(target: &ProbeTarget<'_>, call: &UnexplainedCall) -> CheckFinding {
-    let start = format!("The {} action of {} fails", call.action, target.candidate.id());
+    let start = format!("The `{}` action of {} fails", call.action, target.candidate.id());
     let said = if call.words.is_empty() {
         "did not finish in time".to_owned()
     } else {

@@ -255,7 +255,7 @@ fn an_agent_that_may_log_in_twice_gets_one_failed_call_for_all_plugs() {
     assert_eq!(inputs.len(), 1);
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "The status action of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. The probe tried nothing else, because the device may already have refused this account, and more failed logins could lock it."
+        "The `status` action of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. The probe tried nothing else, because the device may already have refused this account, and more failed logins could lock it."
     );
 }
 

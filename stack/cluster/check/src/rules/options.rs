@@ -198,7 +198,7 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
         let command = device.command(action);
         if command != action.name() && !metadata.has_action(command) {
             let reason = format!(
-                "{id} replaces {action} with an action that {agent} does not have, so the call will fail. The agent's actions are {}.",
+                "{id} replaces `{action}` with an action that {agent} does not have, so the call will fail. The agent's actions are {}.",
                 join_with_and(metadata.actions.keys())
             );
             found.push((reason, default_command(resource, action)));
@@ -238,7 +238,7 @@ pub(super) fn wrong_orders(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 || command == "on" && candidate.hardware == HardwareKind::Pdu && follows_power_cut(plan, id);
             if !is_fine && HARMLESS_ACTIONS.contains(&command.as_str()) {
                 let reason = format!(
-                    "{id} runs the action {command} in place of {action}, so it reports success while the node keeps running."
+                    "{id} runs the action `{command}` in place of `{action}`, so it reports success while the node keeps running."
                 );
                 let change = default_command(candidate.resource, action);
                 findings.push(
@@ -248,7 +248,7 @@ pub(super) fn wrong_orders(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 && candidate.options.metadata.is_some_and(|metadata| metadata.has_action(&command))
             {
                 let reason = format!(
-                    "{id} runs the action {command} in place of {action}. fencelab does not know whether that action stops a node."
+                    "{id} runs the action `{command}` in place of `{action}`. fencelab does not know whether that action stops a node."
                 );
                 findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).devices([id]));
             }
@@ -256,7 +256,7 @@ pub(super) fn wrong_orders(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 && device.parameters.contains_key("domain");
             if has_domain && device.host_argument == HostArgument::Automatic {
                 let reason = format!(
-                    "{id} sets the option domain, and Pacemaker adds the plug. {} fails if it gets both.",
+                    "{id} sets the option `domain`, and Pacemaker adds the plug. {} fails if it gets both.",
                     device.agent
                 );
                 let change = ConfigChange::option(id, "pcmk_host_argument", "none");

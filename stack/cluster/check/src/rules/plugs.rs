@@ -230,7 +230,7 @@ pub(super) fn cycled_feeds(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         }
         let ids: Vec<_> = cycling.iter().map(|device| device.id()).collect();
         let reason = format!(
-            "The feeds of {} are never off at the same time, because the action is reboot instead of off for {}. Pacemaker reports success while the node keeps running.",
+            "The feeds of {} are never off at the same time, because the action is `reboot` instead of `off` for {}. Pacemaker reports success while the node keeps running.",
             plan.name,
             join_with_and(&ids)
         );

@@ -70,7 +70,11 @@ pub(super) fn multipath_options(context: &RuleContext<'_>) -> Vec<CheckFinding> 
                 .fixed_by([ConfigChange::option(id, option, value)])
         };
         if !has("devices") {
-            findings.push(finding("lacks devices, so fence_mpath will fail.", "devices", "DISK".to_owned()));
+            findings.push(finding(
+                "lacks the option `devices`, so fence_mpath will fail.",
+                "devices",
+                "DISK".to_owned(),
+            ));
         }
         if candidate.device.host_map.is_none() && !["key", "plug", "port"].into_iter().any(has) {
             let nodes = uses(context).filter(|(_, other)| other.id() == id);

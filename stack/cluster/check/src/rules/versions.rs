@@ -73,7 +73,7 @@ pub(super) fn fixed_ports(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "The plug of {} is fixed with the option port. Pacemaker 3.0.1 and later also pass the name of the node as plug. The agent uses whichever option comes last, and the order is not defined, so the agent may look for the wrong plug.",
+        "The plug of {} is fixed with the option `port`. Pacemaker 3.0.1 and later also pass the name of the node as `plug`. The agent uses whichever option comes last, and the order is not defined, so the agent may look for the wrong plug.",
         join_with_and(&ids)
     );
     let changes = ids.iter().map(|id| ConfigChange::option(id, "pcmk_host_argument", "port"));

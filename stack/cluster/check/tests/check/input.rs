@@ -250,8 +250,8 @@ fn failed_actions_of_a_status_reach_the_status_section() {
 #[test]
 fn a_text_without_a_configuration_is_refused_with_the_cause() {
     for (text, error) in [
-        ("", "no configuration"),
-        ("Hello,\nnode 2 is down.\npcs status shows nothing\n", "no configuration"),
+        ("", "no cluster configuration"),
+        ("Hello,\nnode 2 is down.\npcs status shows nothing\n", "no cluster configuration"),
         ("<cib/>", "not a whole CIB"),
         ("<cib epoch='1'><configuration><crm_c", "line 1"),
         ("PK\u{3}\u{4}", "unpack it first"),

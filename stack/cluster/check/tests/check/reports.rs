@@ -71,9 +71,9 @@ fn a_report_without_a_cib_gives_its_logs_or_what_crmsh_has_printed() {
 #[test]
 fn a_damaged_report_is_refused() {
     for (bytes, error) in [
-        (make_tar(&REPORT[1..2]), "holds no cib.xml"),
+        (make_tar(&REPORT[1..2]), "contains no cib.xml"),
         (make_tar(&REPORT[7..]), "report/n3/cib.xml: line 1"),
-        (make_tar(&REPORT)[..1024].to_vec(), "ends too early"),
+        (make_tar(&REPORT)[..1024].to_vec(), "is truncated"),
     ] {
         let found = CheckInput::read(&bytes[..]).unwrap_err().to_string();
         assert!(found.contains(error), "{found}");

@@ -127,7 +127,7 @@ fn each_form_of_a_delegation_names_the_target() {
         let report = report(&[&line, SUCCESS]);
 
         assert_eq!(outlines(&report), "elm ? succeeded");
-        assert!(report.fencings[0].steps[0].text.starts_with("ash is asked to run reboot"), "{report}");
+        assert!(report.fencings[0].steps[0].text.starts_with("ash is asked to run `reboot`"), "{report}");
     }
 }
 

@@ -32,7 +32,11 @@ fn words_with_several_causes_name_them_all_and_a_command() {
         found.candidates,
         [CauseKind::DeviceUnreachable, CauseKind::NoAnswer, CauseKind::LoginRefused]
     );
-    assert!(found.statement.ends_with("a wrong address or closed port, a silent device, or a wrong login."));
+    assert!(
+        found
+            .statement
+            .ends_with("a wrong address or closed port, a device that does not answer, or a wrong login.")
+    );
     assert!(found.advice.starts_with("Run `fencelab check --probe` "), "{}", found.advice);
 }
 
