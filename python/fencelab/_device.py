@@ -173,7 +173,7 @@ class Device:
         """Return where clients have left the transcript. :meth:`close` raises for those that were not read here."""
         differences = self._control.request("GET")["differences"]
         if differences is None:
-            message = f"{self.name} is no transcript, so nothing can differ from it"
+            message = f"{self.name} is not a transcript, so nothing can differ from it"
             raise FencelabError(message)
         self._differences_read = len(differences)
         return list(differences)

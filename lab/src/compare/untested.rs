@@ -30,7 +30,8 @@ fn covers(old: &UntestedPart, new: &UntestedPart, matching: MatchRules) -> bool 
     let is_same_trouble = match new.reason {
         // Nobody knows how far either run came.
         UntestedReason::Interrupted => false,
-        UntestedReason::Other => is_same_sentence(old, new),
+        // Without a subject, such as for an error of the system, only the sentence identifies a trouble.
+        UntestedReason::Other if old.subject.is_none() => is_same_sentence(old, new),
         _ => old.subject == new.subject,
     };
     // One that names no agent, or no device, is about all of them.

@@ -184,7 +184,9 @@ pub(crate) fn describe_repetition(finding: &Finding) -> Option<String> {
     let (shown, runs) = finding.rate;
     match finding.confirmed {
         Some(Confirmation::RealTime) => Some("confirmed in real time".to_owned()),
-        Some(Confirmation::SameCause) => Some("a finding with the same cause was confirmed in real time".to_owned()),
+        Some(Confirmation::SameCause) => {
+            Some("a finding with the same cause was confirmed in real time".to_owned())
+        }
         None => (runs > 1).then(|| format!("seen in {shown} of {}", counted(runs as usize, "run"))),
     }
 }

@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn an_error_has_its_place() {
-        assert!(error("{\n  \"format\": }").starts_with("r.json:2:13: expected value; give"));
+        assert!(error("{\n  \"format\": }").starts_with("r.json:2:13: expected value; name a report"));
         assert!(error(r#"{"format": "1.0", "findings": []}"#).contains("missing field `table`"));
         assert!(error(r#"{"format": "2.0", "findings": 7}"#).contains("format 2.0"));
     }

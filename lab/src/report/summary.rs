@@ -222,7 +222,7 @@ mod tests {
         let text = shown(&outcome(&many), false);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         assert!(
-            ["UNSAFE", "00000002", "00000001", "00000000", "00000002 breaks"].map(at).is_sorted(),
+            ["UNSAFE", "00000002", "00000001", "00000000", "00000002 fails"].map(at).is_sorted(),
             "{text}"
         );
         for part in ["true state", "agent should", "again", "21 findings"] {

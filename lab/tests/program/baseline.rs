@@ -9,7 +9,7 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
     fixture
         .run(&format!("test ./fence_mine {PDU} --action off --fault state-unknown --json old.json"))
         .assert_exit(Exit::Findings)
-        .assert_prints("(lie)");
+        .assert_prints("(class: lie)");
     let hunt = format!("hunt ./fence_mine {PDU} --action off --cases 1");
     fixture.run(&format!("{hunt} --json short.json")).assert_success().assert_prints("no findings");
     fixture.run("compare old.json short.json").assert_success().assert_prints("0 new, 1 not tested again");

@@ -34,7 +34,7 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (3, &["emulate", "Cargo.toml"], "is not a device"),
         (3, &["emulate", "hpe/ilo4", "--plug", "7=off"], "has no plug `7`"),
         (3, &["list", "no-such-word"], "`no-such-word`"),
-        (3, &["list", "faults", "apc/rpdu"], "no fault has `apc/rpdu`"),
+        (3, &["list", "faults", "apc/rpdu"], "no fault matches `apc/rpdu`"),
         (3, &["emulate", "hpe/ilo4", "--corpus", "/nowhere"], "/nowhere"),
         (3, &["export", "--to", "pcapng", "/no/such/file.jsonl"], "/no/such/file.jsonl"),
         (3, &["import", "--from", "pcap", "/no/such/file.pcap"], "/no/such/file.pcap"),

@@ -71,7 +71,7 @@ fn a_failed_run_leaves_nothing() {
     assert!(said.contains("--model (the recording says `AP9211`)") && said.contains("--licence"), "{said}");
     for (words, exit, reason) in [
         (["--replace", "Grazz"], 2, "as a whole word"),
-        (["--device", "eaton/managed-epdu"], 1, "no recording of eaton/managed-epdu"),
+        (["--device", "eaton/managed-epdu"], 1, "not a recording of eaton/managed-epdu"),
         (["--device", "dell/idrac9"], 8, "could be compared"),
     ] {
         let said = contribute(folder.path(), &[&["customer.snmprec"], &words[..]].concat(), exit);

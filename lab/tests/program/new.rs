@@ -219,7 +219,7 @@ fn another_plug_that_moves_stops_it_and_is_not_touched() {
 
     let run = site.run_misbehaving("AFTER", "off", "put 5 off");
 
-    run.assert_exit(Exit::Findings).assert_prints("plug 5 was on and is off");
+    run.assert_exit(Exit::Findings).assert_prints("plug 5 was on and is now off");
     assert_eq!(site.switched(), "3 off, 5 off, 3 on");
 }
 
@@ -230,7 +230,7 @@ fn other_plugs_are_watched_if_the_list_has_only_names() {
 
     let run = site.run_misbehaving("AFTER", "off", "put 5 off");
 
-    run.assert_exit(Exit::Findings).assert_prints("plug 5 was on and is off");
+    run.assert_exit(Exit::Findings).assert_prints("plug 5 was on and is now off");
 }
 
 #[test]

@@ -21,7 +21,11 @@ fn save_as_old_format(fixture: &Fixture, name: &str) {
     let mut report = fixture.read_json(&format!("{name}.json"));
     report["format"] = json!("1.10");
     report.as_object_mut().unwrap().remove("untested").unwrap();
-    fixture.write(&format!("{name}-1.10.json"), report.to_string());
+    // The releases of that format had other words for an idle fault.
+    let text = report
+        .to_string()
+        .replace("`drop@nth=999` was never triggered, because", "drop@nth=999 never acted:");
+    fixture.write(&format!("{name}-1.10.json"), text);
 }
 
 fn assert_compares(fixture: &Fixture, old: &str, new: &str, exit: Exit) {

@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn the_switched_plug_may_move_under_its_alias() {
-        assert_eq!(moved("7,a,ON\n8,b,ON", "7,a,OFF\n8,b,OFF", "a"), ["plug 8 was on and is off"]);
+        assert_eq!(moved("7,a,ON\n8,b,ON", "7,a,OFF\n8,b,OFF", "a"), ["plug 8 was on and is now off"]);
     }
 
     #[test]
@@ -132,11 +132,11 @@ mod tests {
 
     #[test]
     fn an_id_counts_before_an_alias() {
-        assert_eq!(moved("1\t2\tON\n2\tb\tON", "1\t2\tOFF\n2\tb\tON", "2"), ["plug 1 was on and is off"]);
+        assert_eq!(moved("1\t2\tON\n2\tb\tON", "1\t2\tOFF\n2\tb\tON", "2"), ["plug 1 was on and is now off"]);
     }
 
     #[test]
     fn a_plug_that_leaves_the_list_has_moved() {
-        assert_eq!(moved("1,a,ON\n2,b,ON", "1,a,OFF", "1"), ["plug 2 was on and is unknown"]);
+        assert_eq!(moved("1,a,ON\n2,b,ON", "1,a,OFF", "1"), ["plug 2 was on and is now unknown"]);
     }
 }

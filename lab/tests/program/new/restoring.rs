@@ -1,9 +1,7 @@
 //! `fencelab new` puts the spare plug back into its first state, however the run ends.
 
-use std::process::Command;
-
 use super::{AGREED, PASSWORD, Site, USUAL};
-use crate::fixture::{Exit};
+use crate::fixture::Exit;
 
 #[test]
 fn the_plug_is_restored_after_a_failure() {
@@ -80,7 +78,7 @@ fn a_plug_is_not_restored_on_the_device_behind_another_port() {
     site.run_misbehaving("AFTER", "off", "kill -KILL $NEW; exit");
     site.port = other.port.clone();
 
-    site.run(AGREED).assert_exit(Exit::Refused).assert_prints("repeat that call");
+    site.run(AGREED).assert_exit(Exit::Refused).assert_prints("repeat that command");
 
     assert!(other.get("requests").is_empty());
 }

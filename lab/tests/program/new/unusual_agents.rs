@@ -1,12 +1,10 @@
 //! `fencelab new` with plugins, fabric agents, programs and serial lines.
 
-use std::process::Command;
-
 use fencelab_peers::HANG_LIMIT;
 
 use super::{AGENT, AGREED, PASSWORD, SHORT_TEST, Site, USUAL, shared};
 use crate::fixture::{Exit, Fixture};
-use crate::process::{ServingProgram};
+use crate::process::ServingProgram;
 
 /// A Linux-HA plugin that fails to describe itself.
 const MUTE_PLUGIN: &str = "#!/bin/sh\ncase $1 in gethosts | getconfignames | getinfo-xml) exit 1 ;; esac\n";
@@ -28,7 +26,7 @@ fn the_status_of_a_plugin_is_never_taken_for_a_state() {
 
     let run = site.run_agent(AGREED, "<<END\nhostlist=2,3\npassword=x\nplug=3\nEND");
 
-    run.assert_exit(Exit::Refused).assert_prints("cannot read a state");
+    run.assert_exit(Exit::Refused).assert_prints("cannot read the power state");
 }
 
 /// Returns a site whose agent has `disable` and the given `enable` in place of `reboot`.
@@ -84,7 +82,9 @@ fn the_state_for_a_plugin_is_asked_at_the_terminal() {
     terminal.exp_string("on or off now?").unwrap();
     terminal.send_line("on").unwrap();
 
-    assert!(terminal.exp_string("Is that safe?").unwrap().contains("SWITCH plug 3 on, as it is said to be"));
+    assert!(
+        terminal.exp_string("Is that safe?").unwrap().contains("SWITCH plug 3 on if no state can be read")
+    );
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn observations(
     }
     if report.ended_by == Some(SearchEnd::Budget) && report.budget.is_zero() && !plan.completes_basics {
         let message = "no fault was tried, because the search had no time; give a larger --budget";
-        missing.push(UntestedPart::new(UntestedReason::Other, message));
+        missing.push(UntestedPart::new(UntestedReason::Other, message).with_subject("faults"));
     }
     // A recording that fits its device says nothing about an agent.
     let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;
@@ -105,10 +105,8 @@ fn observations(
         && report.cells.iter().any(ReportCell::is_observed)
         && !report.cells.iter().filter(is_of_agent).any(ReportCell::is_observed)
     {
-        missing.push(UntestedPart::new(
-            UntestedReason::Other,
-            "no check could be observed for the named agents",
-        ));
+        let message = "no check could be observed for the named agents";
+        missing.push(UntestedPart::new(UntestedReason::Other, message).with_subject("agents"));
     }
     // Each agent may be excused from a property, but not all of them.
     if let Some(property) = plan.property

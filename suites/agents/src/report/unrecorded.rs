@@ -53,7 +53,8 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
              cannot test that. Fix the agent, and record again with `fencelab new --force`",
             pair.subject.agent, pair.spec.id
         );
-        report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
+        let part = UntestedPart::new(UntestedReason::Other, message).with_subject(MISSING_PLUG);
+        report.add_trouble(part.with_agent(&pair.subject.agent).with_device(&pair.spec.id));
     }
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
         let hosts = command.other_hosts();
@@ -63,7 +64,8 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
                  test what the command does when that host answers. Split the command by device, and test each part separately",
                 hosts.join(", ")
             );
-            report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
+            report
+                .add_trouble(UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.join(" ")));
         }
     }
     for coverage in &mut report.coverage {
