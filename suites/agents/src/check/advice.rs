@@ -352,7 +352,7 @@ mod tests {
             (Property::VerifiesCertificate, Leak, Symptom::UnverifiedDevice, "", "certificate"),
             (Property::NoLeak, Leak, Symptom::SecretInOutput, "", "never print"),
             (Property::Idempotent, Refusal, Symptom::Fails, "", "has that state already"),
-            (Property::Idempotent, Refusal, Symptom::Fails, "quirk=hangs-up", "ask again"),
+            (Property::Idempotent, Refusal, Symptom::Fails, "quirk=hangs-up", "repeat the request"),
             (Property::Idempotent, Refusal, Symptom::Fails, "variant=chunked", "succeed"),
             (Property::EveryAction, Refusal, Symptom::Fails, "variant=hung-guest", "cut the power"),
             (Property::NoFalseOff, Lie, Symptom::FalseOff, "variant=namesake-last", "several machines"),
