@@ -34,6 +34,7 @@ pub use self::host::{
 use self::outcome::{PlugState, ProbeFailure};
 use self::session::{DeviceSession, LoginBudget, ReadAction};
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::FixCommands;
 use crate::log::CauseKind;
 use crate::plan::NodePlan;
 use crate::report::{NodeFenceability, NodeReport, ProbeReport, ProbedPlug};
@@ -76,14 +77,20 @@ impl<'a> Probe<'a> {
     /// Adds the findings of the probe, and removes the doubts that it has settled.
     pub(crate) fn apply(
         &self,
-        context: &RuleContext<'_>,
+        context: &RuleContext<'a>,
         findings: &mut Vec<CheckFinding>,
         nodes: &mut [NodeReport],
     ) {
         findings.retain(|finding| {
-            finding.kind != FindingKind::UnknownTargets
-                || !finding.devices.iter().all(|id| self.has_answered(id))
+            let is_doubt = [FindingKind::UnknownTargets, FindingKind::OldProtocol].contains(&finding.kind);
+            !is_doubt || !finding.devices.iter().all(|id| self.has_answered(id))
         });
+        // A BMC that has answered in IPMI 1.5 may not know IPMI 2.0, so that change could break it.
+        for finding in findings.iter_mut().filter(|finding| finding.kind == FindingKind::OldProtocol) {
+            if finding.devices.iter().any(|id| self.has_answered(id)) {
+                finding.fix = FixCommands::default();
+            }
+        }
         findings::add_from_probe(self, context, findings);
 
         for (plan, node) in context.plans.iter().zip(nodes) {

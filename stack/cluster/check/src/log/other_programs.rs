@@ -21,6 +21,12 @@ pub(super) fn read(line: &str) -> Option<(&str, ForeignReport)> {
     if !pattern!(r"(?i-u)fenc|stonith").is_match(line) || is_cluster_line(line) {
         return None;
     }
+    // DLM's own log and its dump name no program.
+    if let Some(found) = pattern!(r"(?:^|\s)\d+ (fence (?:request|wait|result|status) \d+ .*)").captures(line)
+    {
+        return Some(("dlm_controld", classify(&found[1])?));
+    }
+
     let text = after_host(line);
     let found =
         pattern!(r"(?:^|\s)([A-Za-z/][\w./()-]*) *(?:\[\d+\])?: |^[\s>]*\[ *\d+\.\d+\] ").captures(text)?;
@@ -34,10 +40,17 @@ pub(super) fn read(line: &str) -> Option<(&str, ForeignReport)> {
     Some((program, classify(message)?))
 }
 
+/// Returns the id of the node that a line of DLM is about.
+pub(super) fn fenced_node(line: &str) -> Option<&str> {
+    Some(pattern!(r"\bfence [a-z]+ (\d+) ").captures(line)?.get(1)?.as_str())
+}
+
 /// Returns whether a line only quotes a command or a package, or is about the fences of a graphics driver.
 fn is_about_something_else(program: &str, message: &str) -> bool {
-    pattern!(r"^(?:sudo|su|sshd|CROND?|audit\w*|yum|dnf|zypper|\S*ansible\S*|systemd\S*|python[\d.]*|platform-python)$").is_match(program)
-        || pattern!(r"(?i)dma.fence|\[drm\b|\b(?:i915|amdgpu|radeon|nouveau|vmwgfx|qxl)\b|fence-agents").is_match(message)
+    pattern!(r"^(?:sudo|su|sshd|CROND?|audit\w*|yum|dnf|zypper|\S*ansible\S*)$").is_match(program)
+        || message.starts_with("ansible-")
+        || pattern!(r"(?i)dma.fence|\[drm\b|\b(?:i915|amdgpu|radeon|nouveau|vmwgfx|qxl)\b|fence-agents")
+            .is_match(message)
 }
 
 fn classify(message: &str) -> Option<ForeignReport> {
@@ -49,8 +62,9 @@ fn classify(message: &str) -> Option<ForeignReport> {
     .captures_iter(message)
     .last();
     let is_zero = code.map(|found| &found[1] == "0");
-    let gives_up =
-        pattern!(r"(?i)\b(?:no actor|broken|timeout|giving up|gave up|unsuccessful\w*|stuck|not)\b");
+    let gives_up = pattern!(
+        r"(?i)\b(?:no actor|broken|impossible|timeout|giving up|gave up|unsuccessful\w*|stuck|not)\b"
+    );
 
     if is_drbd_success {
         Some(ForeignReport::Succeeded)
@@ -87,6 +101,11 @@ mod tests {
             ("kernel: drbd r0: fence-peer helper returned 4 (peer was fenced)", Some(Succeeded)),
             ("crm-fence-peer.9.sh[8]: WARNING could not place the constraint", Some(Failed)),
             ("fenced[9]: fence birch dev 0.0 agent none result: error no method", Some(Failed)),
+            ("1794474851 fence result 2 pid 5120 result 1 exit status", Some(Failed)),
+            ("python3[7]: fence_vmware_soap: Unable to connect/login to fencing device", Some(Failed)),
+            ("python3[7]: ansible-command Invoked with cmd=pcs stonith status timeout=5", None),
+            ("systemd[1]: fence_virtd.service: Failed with result 'exit-code'.", Some(Failed)),
+            ("systemd[1]: Started Fence-Virt system host daemon.", None),
             ("kernel: i915 0000:00:02.0: Fence expiration failed", None),
             ("sudo[5]: root : command not allowed ; COMMAND=/usr/sbin/pcs stonith status", None),
             ("postfix[5]: warning: defence.example.org is unknown", None),

@@ -15,7 +15,7 @@ use super::failure::{RUN_SECONDS_MAX, failed_power_on};
 use super::header::{Timestamp, host};
 use super::history::{LogEvent, LogHistory};
 use super::messages::{Fact, Message};
-use super::other_programs::ForeignReport;
+use super::other_programs::{ForeignReport, fenced_node};
 use super::proof::Proof;
 use crate::{CheckFinding, FindingKind, quote};
 
@@ -60,7 +60,8 @@ impl UnknownLines {
         self.add(source, line, Writer::Daemon(error));
     }
 
-    /// Adds a line in which another program reports on fencing. A success ends that program's waits on the same node.
+    /// Adds a line in which another program reports on fencing. A success ends that program's waits on the same node, unless
+    /// they are for another victim.
     pub(super) fn add_of_other_program(
         &mut self,
         source: &Arc<str>,
@@ -75,7 +76,8 @@ impl UnknownLines {
         self.lines.retain(|old| {
             let is_wait =
                 matches!(&old.writer, Writer::Other { program: name, is_waiting: true } if name == program);
-            !(is_wait && host(&old.line) == host(line))
+            let is_same_victim = fenced_node(&old.line).is_none_or(|node| fenced_node(line) == Some(node));
+            !(is_wait && is_same_victim && host(&old.line) == host(line))
         });
     }
 

@@ -6,7 +6,8 @@ use fencelab_fenced::FenceAction;
 
 use super::diagnosis::Diagnosis;
 use super::experiments::OptionChange;
-use super::listing::{PlugLabel, PlugList};
+use super::labels::DeviceLabels;
+use super::listing::PlugList;
 use super::outcome::{PlugResult, PlugState, ProbeFailure};
 use super::session::{DeviceSession, ReadAction, USUAL_SECONDS};
 use super::{ProbeTarget, is_online};
@@ -15,8 +16,8 @@ use super::{ProbeTarget, is_online};
 #[derive(Clone)]
 pub(super) struct PlugReading {
     pub(super) result: PlugResult,
-    /// What the device calls the plug.
-    pub(super) labels: Vec<PlugLabel>,
+    /// What the device calls its plugs.
+    pub(super) labels: DeviceLabels,
     /// The reason why the built-in agent could not ask the device, if the result rests on the installed agent alone.
     pub(super) unconfirmed: Option<String>,
     /// The change with which this result was obtained, because the device fails as it is configured.
@@ -43,7 +44,7 @@ fn ask_all(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<
         let first = earlier.find(|(other, _)| other.candidate.address == target.candidate.address);
         let reading = match first {
             Some((_, reading)) if is_about_device(&reading.result, &list) => {
-                PlugReading { labels: Vec::new(), ..reading.clone() }
+                PlugReading { labels: DeviceLabels::default(), ..reading.clone() }
             }
             _ => Diagnosis::new(session, target, &mut list).run(),
         };

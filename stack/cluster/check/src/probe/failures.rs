@@ -50,7 +50,7 @@ pub(super) fn finding(
         ),
         ProbeFailure::Certificate(why) => error(
             format!("{id} fails, because {from} does not trust the certificate of the device ({why})."),
-            "Install the CA certificate on each node, and set ip to the host name in the certificate. To turn verification off, set ssl_insecure=1.",
+            "Renew the device's certificate if it has expired. Otherwise install the CA certificate on each node, and set ip to the host name in the certificate. To turn verification off, set ssl_insecure=1.",
         ),
         ProbeFailure::HostKey => error(
             format!(
@@ -175,11 +175,11 @@ fn explain(target: &ProbeTarget<'_>, failure: &DeviceFailure) -> (&'static str, 
         ),
         (CauseKind::NotPermitted, _) => (
             "the account lacks a permission, or has a different privilege or security level",
-            "Allow the account to read and switch the power. If the agent has the option privlvl or snmp_sec_level, set it to the account's level.",
+            "Allow the account to read and switch the power. IPMI needs at least the level operator. If the agent has the option privlvl or snmp_sec_level, that option must match the account's level.",
         ),
         (CauseKind::WrongProtocol, _) => (
             "the device does not accept this IPMI version, cipher or authentication type",
-            "Set lanplus=1, and set cipher to a suite that the BMC allows, usually 17 or 3.",
+            "Check that lanplus=1 is set, and that cipher names a suite which the BMC allows. `ipmitool lan print` on the node lists the suites.",
         ),
         (CauseKind::DeviceError, _) => (
             "the device reports an error",

@@ -53,28 +53,43 @@ fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
 }
 
 /// Adds the findings of a probe to those of the rules and of the rehearsal, and removes the commands that would do harm.
-pub(super) fn add_from_probe(probe: &Probe<'_>, context: &RuleContext<'_>, findings: &mut Vec<CheckFinding>) {
-    let mut mislabelled = BTreeSet::new();
+pub(super) fn add_from_probe<'a>(
+    probe: &Probe<'a>,
+    context: &RuleContext<'a>,
+    findings: &mut Vec<CheckFinding>,
+) {
+    let mut doubted_nodes = BTreeSet::new();
     for (target, reading) in &probe.results {
-        if let Some(finding) = labels::crossed_names(target, &reading.labels, context) {
-            findings.push(finding.nodes(&target.nodes).devices([target.candidate.id()]));
-            mislabelled.insert(target.candidate.id());
+        if let Some(mislabelling) = labels::compare(probe, target, &reading.labels, context) {
+            findings.push(mislabelling.finding);
+            doubted_nodes.extend(mislabelling.nodes);
         }
     }
-    findings.extend(from_results(probe, context, findings));
+    // A host map that is wrong on one PDU is probably wrong on the second PDU too, even if that has no labels.
+    let targets = probe.results.iter().map(|(target, _)| target);
+    let doubted = targets.filter(|target| target.nodes.iter().any(|node| doubted_nodes.contains(node)));
+    let doubted = BTreeSet::from_iter(doubted.map(|target| target.candidate.id()));
+
+    findings.extend(from_results(probe, context, findings, &doubted));
     withhold_harmful_fixes(findings);
 
     // Any change, even to a timeout, could be the last thing that keeps such a device from fencing the wrong node.
     for finding in findings {
-        let enables_fencing = finding.kind == FindingKind::FencingDisabled && !mislabelled.is_empty();
-        if enables_fencing || finding.devices.iter().any(|id| mislabelled.contains(id.as_str())) {
+        let enables_fencing = finding.kind == FindingKind::FencingDisabled && !doubted.is_empty();
+        if enables_fencing || finding.devices.iter().any(|id| doubted.contains(id.as_str())) {
             finding.fix = FixCommands::default();
         }
     }
 }
 
-/// Returns the findings for the states and the failures of the plugs. `known` has all findings so far.
-fn from_results(probe: &Probe<'_>, context: &RuleContext<'_>, known: &[CheckFinding]) -> Vec<CheckFinding> {
+/// Returns the findings for the states and the failures of the plugs. `known` has all findings so far, and `doubted`
+/// has the devices that may switch the wrong machine, to judge by the labels.
+fn from_results(
+    probe: &Probe<'_>,
+    context: &RuleContext<'_>,
+    known: &[CheckFinding],
+    doubted: &BTreeSet<&str>,
+) -> Vec<CheckFinding> {
     let mut findings: Vec<CheckFinding> = Vec::new();
     for (target, reading) in &probe.results {
         let finding = match &reading.result {
@@ -100,7 +115,7 @@ fn from_results(probe: &Probe<'_>, context: &RuleContext<'_>, known: &[CheckFind
     );
     changed.dedup();
     let fixes = Vec::from_iter(
-        changed.into_iter().map(|(id, change)| works_with(probe, id, change, known, &findings)),
+        changed.into_iter().map(|(id, change)| works_with(probe, id, change, known, &findings, doubted)),
     );
     findings.extend(fixes);
     findings
@@ -116,13 +131,15 @@ fn works_with(
     (name, value): OptionChange,
     known: &[CheckFinding],
     probed: &[CheckFinding],
+    doubted: &BTreeSet<&str>,
 ) -> CheckFinding {
     let harmful = known
         .iter()
         .filter(|finding| fix_risk(finding.kind) == FixRisk::Harmful && finding.severity != Severity::Note);
     let probed = probed.iter().filter(|finding| finding.severity != Severity::Note);
     let obstacles = harmful.chain(probed).filter(|finding| finding.devices.iter().any(|other| other == id));
-    let obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));
+    let mut obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));
+    obstacles.extend(doubted.contains(id).then_some(FindingKind::CrossedNames.name()));
 
     let targets = probe.results.iter().map(|(target, _)| target).filter(|target| target.candidate.id() == id);
     let finding = if obstacles.is_empty() {

@@ -1,5 +1,6 @@
 //! The plugs that a device lists, and whether that of a node is among them.
 
+use super::labels::DeviceLabels;
 use super::outcome::{ListedPlug, PlugState};
 use super::{ProbeTarget, systems};
 
@@ -57,17 +58,29 @@ impl PlugList {
         })
     }
 
-    /// Returns the other names that the list has for the plugs of a target, or for its Redfish system.
-    pub(super) fn labels(&self, target: &ProbeTarget<'_>, system: Option<&str>) -> Vec<PlugLabel> {
-        let mut labels = Vec::new();
+    /// Returns the names that the list has for the plugs of a target or for its Redfish system, and for all others.
+    pub(super) fn labels(&self, target: &ProbeTarget<'_>, system: Option<&str>) -> DeviceLabels {
+        let mut labels = DeviceLabels::default();
+        let mut own_rows = Vec::new();
         for plug in system.map_or_else(|| target.candidate.plugs(), |system| vec![system]) {
             let is_plug = |name: &String| is_same(target, name, plug) || systems::is_same_path(name, plug);
             // The label of one plug may look like the number of another, so the first column has priority.
             let row = self.rows().iter().find(|row| row.first().is_some_and(is_plug));
             let row = row.or_else(|| self.rows().iter().find(|row| row.iter().any(is_plug)));
             for label in row.into_iter().flatten().filter(|name| !is_plug(name)) {
-                labels.push(PlugLabel { plug: plug.to_owned(), label: label.clone() });
+                labels.own.push(PlugLabel { plug: plug.to_owned(), label: label.clone() });
             }
+            own_rows.extend(row);
+        }
+        if own_rows.is_empty() {
+            return labels;
+        }
+
+        for row in self.rows().iter().filter(|row| !own_rows.contains(row)) {
+            let Some(plug) = row.first() else { continue };
+            labels
+                .others
+                .extend(row.iter().map(|name| PlugLabel { plug: plug.clone(), label: name.clone() }));
         }
         labels
     }

@@ -253,6 +253,19 @@ fn a_program_that_waits_for_fencing_prevents_a_pass_until_it_reports_a_success()
 }
 
 #[test]
+fn a_success_for_one_victim_does_not_end_the_wait_for_another() {
+    let log = |victim| {
+        format!(
+            "{RECOVERED_LOG}Mar 03 10:00:10 n1 dlm_controld[9]: 884 fence wait {victim} pid 7 running\n\
+             Mar 03 10:00:11 n1 dlm_controld[9]: 885 fence result 2 pid 7 result 0 exit status\n"
+        )
+    };
+
+    assert_eq!(run(&[&log(2)]).verdict, CheckVerdict::Passed);
+    assert_eq!(run(&[&log(3)]).verdict, CheckVerdict::Unknown);
+}
+
+#[test]
 fn a_fencing_message_in_a_slot_matters_unless_sbd_always_starts() {
     for (mode, message, matters) in
         [("clean", "reset\tn1", true), ("clean", "clear", false), ("always", "off\tn1", false)]

@@ -74,6 +74,7 @@ fn a_label_with_the_name_of_another_node_is_a_finding() {
         (["n1", "n2", "n3"], &[][..]),
         (["Outlet 1", "n20", "n3 and n1"], &[]),
         (["n1", "n3", "n2"], &["n2", "n3"]),
+        (["n1PS1", "n3PS1", "n2PS1"], &["n2", "n3"]),
         (["N2 PSU-A", "n2.example.org", "rack4.n1"], &["n1", "n3"]),
     ] {
         let report = ScriptedHost::with_device(|_| (0, ""), with_labels(labels)).probe(&[PDU], "");
@@ -106,6 +107,40 @@ fn a_device_with_crossed_labels_gets_no_command() {
     let device = format!("{SNMP_PDU} power_wiat=2");
     let crossed = only_version_2c(needs_version_2c, with_labels(["n1", "n3", "n2"])).probe(&[&device], "");
     assert!(!crossed.to_string().contains("pcs stonith"), "{crossed}");
+}
+
+#[test]
+fn a_node_whose_name_is_on_another_plug_is_a_finding() {
+    for (device, labels, expected) in [
+        ("n1:1", ["nas", "n1", ""], &["n1"][..]),
+        ("n1:1", ["n1", "n1 BMC", ""], &[]),
+        ("n1:1,2", ["", "n1", ""], &[]),
+    ] {
+        let device = PDU.replace("n1:1;n2:2;n3:3", device);
+        let report = ScriptedHost::with_device(|_| (0, ""), with_labels(labels)).probe(&[&device], "");
+        assert_eq!(crossed_nodes(&report), expected, "{report}");
+    }
+}
+
+#[test]
+fn a_crossed_label_withholds_the_commands_for_other_devices_of_both_nodes() {
+    // Only the first device has a crossed label, which names the node of the second.
+    let devices = ["n1:1", "n2:2"].map(|map| SNMP_PDU.replace("n1:1;n2:2;n3:3", map));
+    let host = only_version_2c(needs_version_2c, with_labels(["n2", "n2 PSU", ""]));
+
+    let report = host.probe(&[&devices[0], &devices[1]], "");
+
+    assert_eq!(crossed_nodes(&report), ["n1"]);
+    assert!(!report.to_string().contains("pcs stonith update"), "{report}");
+}
+
+#[test]
+fn a_bmc_that_answers_in_the_old_protocol_keeps_it() {
+    let device = BMC.replace(" lanplus=1", "");
+
+    let report = ScriptedHost::with_device(|_| (0, "Status: ON"), state(true)).probe(&[&device], "");
+
+    assert!(!report.to_string().contains("lanplus"), "{report}");
 }
 
 #[test]
