@@ -39,8 +39,8 @@ impl ConsoleQuery {
 /// shell or the guard of a hardware lab might refuse.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LanguageSwitch {
-    /// A word that occurs in every English answer to a query, unless the answer is a refusal.
-    pub(crate) english_word: &'static str,
+    /// Returns whether the answer to a query is in English. It need not recognise refusals.
+    pub(crate) is_english: fn(&str) -> bool,
     pub(crate) inputs: &'static [ConsoleInput],
 }
 
@@ -154,7 +154,7 @@ impl LineDialect {
         let line = talk.fill(last.line, plug);
         let mut answer = talk.send(&last.may_fail(), plug, &self.refusals, &pagers)?;
         if let Some(language) = &self.language
-            && !answer.text.contains(language.english_word)
+            && !(language.is_english)(&answer.text)
         {
             self.refusals.check(&answer.text, &plug.name, &line)?;
             talk.send_all(language.inputs, plug, &self.refusals, &pagers)?;

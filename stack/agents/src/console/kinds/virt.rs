@@ -40,9 +40,31 @@ const DOMAINS: ConsoleQuery = ConsoleQuery::new(
 /// Makes virsh answer in English. `LC_ALL=C` would also change the character set, and virsh would then escape names
 /// outside ASCII. sudo passes both variables on.
 const ENGLISH_SHELL: LanguageSwitch = LanguageSwitch {
-    english_word: "State",
+    is_english: has_english_states,
     inputs: &[ConsoleInput::line("export LC_ALL=''"), ConsoleInput::line("export LC_MESSAGES=C")],
 };
+
+/// Returns whether an answer has the word "State", and only states that virsh(1) lists.
+fn has_english_states(answer: &str) -> bool {
+    const STATES: [&str; 9] = [
+        "running",
+        "idle",
+        "blocked",
+        "paused",
+        "in shutdown",
+        "shut off",
+        "crashed",
+        "pmsuspended",
+        "no state",
+    ];
+    let has_state = |line: &&str| {
+        let first_word = line.split_whitespace().next().unwrap_or_default();
+        ["State:", "-"].contains(&first_word) || first_word.parse::<u32>().is_ok()
+    };
+
+    let mut lines_with_states = answer.lines().map(str::trim).filter(has_state);
+    answer.contains("State") && lines_with_states.all(|line| STATES.iter().any(|state| line.ends_with(state)))
+}
 
 static VIRSH_LINES: LineDialect = LineDialect::new(
     DOMAIN,
