@@ -95,6 +95,12 @@ impl ReplayDraft {
         if has_status { Err(ReplayDraftError::NoReading) } else { Ok(()) }
     }
 
+    /// Returns whether any answer of the draft follows the plug.
+    #[must_use]
+    pub fn shows_state(&self) -> bool {
+        !self.facts.readings.is_empty()
+    }
+
     /// Returns whether a power command acts only after a further request.
     #[must_use]
     pub fn has_confirmations(&self) -> bool {

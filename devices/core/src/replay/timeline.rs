@@ -171,7 +171,13 @@ impl Timeline {
     pub fn shows_after_command(&self, power: Power) -> bool {
         let mut requests = self.requests.iter().skip_while(|request| request.purpose != Purpose::Command);
         let Some(command) = requests.next() else { return false };
-        let reads = Vec::from_iter(requests.filter(|it| it.purpose == Purpose::Read && it.answer.is_some()));
+        // A request whose words say nothing is a read if its answer names that state.
+        let is_read = |request: &&RecordedRequest| match request.purpose {
+            Purpose::Read => request.answer.is_some(),
+            Purpose::Unknown => shown_states(request) == power.to_string(),
+            _ => false,
+        };
+        let reads = Vec::from_iter(requests.filter(is_read));
         if reads.iter().any(|read| read.shows.is_some()) {
             return reads.iter().any(|read| read.shows == Some(power));
         }

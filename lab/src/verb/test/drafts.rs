@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, ReplayDraft};
-use fencelab_suites::shell_quote;
+use fencelab_suites::{CommandPromise, shell_quote};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
 use crate::exit::{ExitKind, VerbError};
 
 /// A function that makes a draft from recordings.
-type DraftMaker = fn(&[NamedTranscript]) -> Result<LearnedDevice, String>;
+type DraftMaker = fn(&[NamedTranscript], CommandPromise) -> Result<LearnedDevice, String>;
 
 const MAKERS: [DraftMaker; 2] = [template, replay];
 
@@ -21,6 +21,7 @@ pub(super) struct RecordedDevices {
     /// The file name of the tested recording without its extension. Baselines know the device by it.
     name: String,
     recordings: Vec<NamedTranscript>,
+    promise: CommandPromise,
     makers: std::array::IntoIter<DraftMaker, { MAKERS.len() }>,
     known: std::vec::IntoIter<Arc<DeviceSpec>>,
     /// The reason why the last draft could not be made.
@@ -33,12 +34,14 @@ impl RecordedDevices {
         folder: &Path,
         tested: &NamedTranscript,
         recordings: Vec<NamedTranscript>,
+        promise: CommandPromise,
         known: Vec<Arc<DeviceSpec>>,
     ) -> Self {
         Self {
             folder: folder.to_owned(),
             name: Path::new(&tested.name).file_stem().unwrap_or_default().to_string_lossy().into_owned(),
             recordings,
+            promise,
             makers: MAKERS.into_iter(),
             known: known.into_iter(),
             obstacle: String::new(),
@@ -95,7 +98,7 @@ impl Iterator for RecordedDevices {
 
     fn next(&mut self) -> Option<Self::Item> {
         while let Some(make) = self.makers.next() {
-            match make(&self.recordings).and_then(|learned| self.write(&learned)) {
+            match make(&self.recordings, self.promise).and_then(|learned| self.write(&learned)) {
                 Ok(spec) => return Some(spec),
                 Err(why) => self.obstacle = why,
             }
@@ -104,7 +107,7 @@ impl Iterator for RecordedDevices {
     }
 }
 
-fn template(recordings: &[NamedTranscript]) -> Result<LearnedDevice, String> {
+fn template(recordings: &[NamedTranscript], _: CommandPromise) -> Result<LearnedDevice, String> {
     let learned = learn::learn(recordings, &LearnOptions::default()).map_err(|error| error.to_string())?;
     if learned.proof.serves() {
         Ok(learned)
@@ -113,7 +116,11 @@ fn template(recordings: &[NamedTranscript]) -> Result<LearnedDevice, String> {
     }
 }
 
-fn replay(recordings: &[NamedTranscript]) -> Result<LearnedDevice, String> {
+fn replay(recordings: &[NamedTranscript], promise: CommandPromise) -> Result<LearnedDevice, String> {
     let draft = ReplayDraft::new(recordings).map_err(|error| error.to_string())?;
+    // Such a draft would repeat the recorded "off" for a running server, and the command would be blamed for believing it.
+    if promise == CommandPromise::NewState && !draft.shows_state() {
+        return Err("the recordings do not show which answer has the power state".to_owned());
+    }
     draft.write(&LearnOptions::default()).map_err(|error| error.to_string())
 }

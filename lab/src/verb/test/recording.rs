@@ -54,7 +54,11 @@ struct RecordedGoal {
     action: Action,
     /// The power from which the action has work to do.
     start: Power,
+    /// The plug, if the recording names one.
+    plug: Option<String>,
     promise: CommandPromise,
+    /// Whether the command has read the old state after its power command, and has not waited for the new one.
+    has_ignored_old_state: bool,
     traffic: PowerTraffic,
 }
 
@@ -72,8 +76,13 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let command_args = CommandArgs::sealed(words, credentials.as_deref(), allow_socket);
     let chosen = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
     let goal = RecordedGoal::read(&chosen.recording, path)?;
-    let mut devices =
-        RecordedDevices::new(&folder, &chosen.recording, chosen.all, goal.traffic.devices.clone());
+    let mut devices = RecordedDevices::new(
+        &folder,
+        &chosen.recording,
+        chosen.all,
+        goal.promise,
+        goal.traffic.devices.clone(),
+    );
     let mut command = TestedCommand::new(chosen.client.clone(), chosen.recording.transcript.clone());
 
     let mut first_failure = None;
@@ -86,12 +95,21 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
         check_other_hosts(&run)?;
         match run.plug {
             Some(plug) if run.exit.is_success() => break (spec, plug, begun.elapsed()),
-            _ => drop(first_failure.get_or_insert_with(|| explain_failure(&run, path))),
+            _ => drop(first_failure.get_or_insert_with(|| explain_failure(&command, &run, path))),
         }
     };
 
+    // If the command switches another plug than in its recording, the test must find that.
+    let plug = goal.plug.clone().filter(|recorded| spec.plant.index(recorded).is_some()).unwrap_or(plug);
+
     arguments::show_command_as(command.shown_words());
     print_notice(goal.describe(&chosen.recording.name, &spec, &plug));
+    if goal.has_ignored_old_state {
+        print_notice(format!(
+            "warning: in the recording, the command read the state \"{}\" after its power command, and still exited with 0. If the command is meant to wait, its check does not work",
+            goal.start
+        ));
+    }
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
         let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(
@@ -139,7 +157,11 @@ impl RecordedGoal {
         let traffic = PowerTraffic::read(transcript, &wire_marks::known_devices);
         let has_waited = traffic.has_waited_for(goal, transcript);
         let promise = if has_waited { CommandPromise::NewState } else { CommandPromise::Accepted };
-        Ok(Self { action, start: goal.opposite(), promise, traffic })
+        let start = goal.opposite();
+        let has_ignored_old_state =
+            !has_waited && action != Action::Reboot && traffic.has_waited_for(start, transcript);
+        let plug = transcript.actions().first().and_then(|action| action.plug()).map(str::to_owned);
+        Ok(Self { action, start, plug, promise, has_ignored_old_state, traffic })
     }
 
     fn describe(&self, name: &str, spec: &DeviceSpec, plug: &str) -> String {
@@ -170,15 +192,16 @@ fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
 }
 
 /// Either the command or the emulated device is at fault, and only a replay can tell which.
-fn explain_failure(run: &HealthyRun, path: &str) -> VerbError {
+fn explain_failure(command: &TestedCommand, run: &HealthyRun, path: &str) -> VerbError {
     let what = match &run.plug {
         Some(_) => format!("it failed ({})", run.exit),
         None => format!("the device got no power command from it ({})", run.exit),
     };
     let output = String::from_utf8_lossy(&run.output.stderr);
     let last_line = output.lines().rfind(|line| !line.trim().is_empty());
-    let quote =
-        last_line.map(|line| format!(" Its last message was: {}", harmless(line))).unwrap_or_default();
+    let quote = last_line
+        .map(|line| format!(" Its last message was: {}", harmless(&command.mask(line))))
+        .unwrap_or_default();
     let words = format!(
         "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
          `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \

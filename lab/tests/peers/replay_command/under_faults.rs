@@ -119,6 +119,28 @@ fn a_command_that_does_not_wait_promises_only_that_the_device_accepts_it() {
 }
 
 #[test]
+fn a_restart_does_not_pass_for_an_off() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+
+    for verb in ["cycle", "reset"] {
+        test(&fixture, "--fault ''", &format!("{command} {verb}"))
+            .assert_exit(Exit::Findings)
+            .assert_prints("unlike in the recording");
+    }
+}
+
+#[test]
+fn the_last_message_of_a_failed_trial_has_no_password() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+
+    let run = test(&fixture, "", &format!("sh -c 'echo cannot run {command} >&2; exit 1'"));
+
+    run.assert_exit(Exit::Untested)
+        .assert_prints("cannot run")
+        .assert_never_prints(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1));
+}
+
+#[test]
 fn the_login_of_redfish_is_taken_from_the_requests_and_is_in_no_report() {
     let command = format!("python3 -c '{PYTHON_CLIENT}' {PASSWORD}");
     let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
@@ -145,6 +167,9 @@ fn a_known_object_of_snmp_marks_the_recording_and_chooses_the_device() {
 
     test(&fixture, "--fault 'error(gen-err)'", "sh script").assert_success();
     test(&fixture, "--fault 'error(gen-err)'", "sh -c 'sh script; true'").assert_exit(Exit::Findings);
+
+    fixture.edit("script", ".4.3 i", ".4.5 i");
+    test(&fixture, "--fault ''", "sh script").assert_exit(Exit::Findings).assert_prints("right-plug");
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Narrows the results of the checkers to what a user's own command has [promised](CommandPromise).
 
-use fencelab_devices::RequestOutcome;
 use fencelab_devices::fault::RequestKind;
+use fencelab_devices::{PowerCommand, RequestOutcome};
 
 use super::definition::{CheckResults, JudgedCase};
 use super::{every_action, symptom};
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::promise::{CommandPromise, POLLING_LIMIT};
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
@@ -19,6 +19,21 @@ pub(super) fn narrow(promise: CommandPromise, judged: &JudgedCase<'_>, results: 
         let class = if let CheckResult::Broken(breach) = result { Some(breach.class) } else { None };
         *result = match (*property, class) {
             (Property::Bounded, _) => check_end(case, run),
+            // The other plug may have had that state already, so its timeline need not show the command.
+            (Property::RightPlug, None) if let Some(plug) = other_plug(case, run) => CheckResult::broken(
+                Property::RightPlug,
+                BreachClass::WrongPlug,
+                format!("the command was sent for plug {plug}, but the recording is of plug {}", case.plug),
+            ),
+            (Property::NoFalseOff | Property::EveryAction, _)
+                if let Some(command) = other_command(case, run) =>
+            {
+                let evidence = format!(
+                    "{} reported success (exit 0), but its power command was `{command}`, unlike in the recording",
+                    case.action
+                );
+                CheckResult::broken(*property, BreachClass::Lie, evidence)
+            }
             (Property::Idempotent, None) if fails_for_the_wanted_state(case, run) => CheckResult::broken(
                 Property::Idempotent,
                 BreachClass::Refusal,
@@ -72,6 +87,24 @@ fn check_end(case: &Case, run: &AgentRun) -> CheckResult {
             allowed: run.took().max(POLLING_LIMIT),
         }),
     }
+}
+
+/// Returns another plug than that of the case, if the command has addressed one and the device was not told to confuse them.
+fn other_plug<'a>(case: &Case, run: &'a AgentRun) -> Option<&'a str> {
+    let mut plugs = run.device.as_ref()?.orders.iter().map(|order| order.plug.as_str());
+    plugs.find(|plug| *plug != case.plug).filter(|_| is_as_recorded(case))
+}
+
+/// Returns the last power command of a successful `off` or `on`, if that command leaves the plug in the other state.
+fn other_command(case: &Case, run: &AgentRun) -> Option<PowerCommand> {
+    let command = run.device.as_ref()?.orders.last()?.command;
+    let leaves_off = matches!(command, PowerCommand::Off | PowerCommand::SoftOff);
+    let fits = match case.action {
+        Action::Off => leaves_off,
+        Action::On => !leaves_off,
+        _ => true,
+    };
+    (run.exit.is_success() && !fits).then_some(command)
 }
 
 fn is_power_command(request: &DeviceRequest) -> bool {

@@ -177,8 +177,9 @@ impl TestedCommand {
         shown_words(&*self.client, &self.credentials)
     }
 
-    /// Returns a line of its script without its secrets.
-    pub(crate) fn mask(&self, line: &str) -> String {
+    /// Returns a line of its script or of its output without its secrets.
+    #[must_use]
+    pub fn mask(&self, line: &str) -> String {
         Redactor::new(self.client.settings().secrets.clone())
             .mask_quotation(&without_password(line, &self.credentials))
     }
