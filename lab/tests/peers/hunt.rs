@@ -41,7 +41,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     for part in [
-        "no-false-off (lie)",
+        "no-false-off (class: lie)",
         "agent said ",
         "true state ",
         "agent should report a plug as off only if the device says so",
@@ -150,7 +150,7 @@ fn an_interrupted_hunt_tells_what_it_has_found() {
     let output = hunt.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{rest:?}");
     let table = String::from_utf8(output.stdout).unwrap();
-    assert!(table.contains("interrupted after ") && table.contains("(lie)"), "{table}");
+    assert!(table.contains("interrupted after ") && table.contains("(class: lie)"), "{table}");
     let report: Value = serde_json::from_slice(&std::fs::read(json).unwrap()).unwrap();
     assert_ne!(report["findings"].as_array().unwrap().len(), 0, "{report}");
 }

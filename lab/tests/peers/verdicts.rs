@@ -32,9 +32,14 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
     let output = run(&mut test);
     let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    for part in
-        ["no-false-off (lie)", "case ", "true state ", "dialogue", "again        fencelab test", "saved "]
-    {
+    for part in [
+        "no-false-off (class: lie)",
+        "case ",
+        "true state ",
+        "dialogue",
+        "again        fencelab test",
+        "saved ",
+    ] {
         assert!(text.contains(part), "{part:?} is missing: {text}");
     }
 
@@ -66,7 +71,7 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
     again.arg("-c").arg(finding["replay"].as_str().unwrap()).env("PATH", path).current_dir(folder.path());
     let output = run(&mut again);
     assert_eq!(output.status.code(), Some(1), "{}", all_output(&output));
-    assert!(all_output(&output).contains("no-false-off (lie)"), "{}", all_output(&output));
+    assert!(all_output(&output).contains("no-false-off (class: lie)"), "{}", all_output(&output));
 }
 
 #[test]

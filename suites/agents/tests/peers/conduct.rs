@@ -61,7 +61,7 @@ fn a_wrong_login_shows_a_traceback() {
 fn orders_are_counted_by_the_device() {
     let run = |flaw| replay(flaw, Property::NoExtraOrder, "", None);
     assert_finds(&run("twice"), BreachClass::ExtraOrder, "without checking the plug");
-    assert_finds(&run("away"), BreachClass::WrongPlug, "off ordered on");
+    assert_finds(&run("away"), BreachClass::WrongPlug, "off sent the power command on");
     assert_holds(&run(""));
 }
 

@@ -57,7 +57,7 @@ fn each_wrong_certificate_is_wrong_in_one_way_only() {
 #[test]
 fn a_client_that_cannot_learn_of_the_authority_is_not_blamed() {
     let verdict = trusting("own-store", "certificate=right", Property::VerifiesCertificate);
-    assert!(verdict.contains("the lab's authority"), "{verdict}");
+    assert!(verdict.contains("fencelab's certificate authority"), "{verdict}");
 }
 
 #[test]
