@@ -213,7 +213,9 @@ impl LearnError {
     pub fn is_of_template(&self) -> bool {
         matches!(
             self,
-            Self::NoStatus { .. }
+            // A template also finds no marked exchange if it cannot split the dialogue into commands.
+            Self::NoMarks
+                | Self::NoStatus { .. }
                 | Self::NoOrder { .. }
                 | Self::NoPlace { .. }
                 | Self::NoSystem

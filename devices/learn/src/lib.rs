@@ -119,7 +119,8 @@ fn best_draft(transcripts: &[NamedTranscript], options: &LearnOptions) -> Result
 }
 
 fn draft(transcripts: &[NamedTranscript], options: &LearnOptions) -> Result<LearnedDevice, LearnError> {
-    if redfish::is_spoken_in(transcripts) {
+    // An agent that does not work on the Redfish template, which needs TLS, has shown where it reads the state.
+    if options.state_words.is_none() && redfish::is_spoken_in(transcripts) {
         return redfish::learn(transcripts, options);
     }
     if ribcl::is_spoken_in(transcripts) {

@@ -165,11 +165,45 @@ fn only_a_yes_makes_the_user_a_witness() {
 }
 
 #[test]
+fn only_a_witness_shows_that_a_recording_is_from_hardware() {
+    for (answer, basis) in [("y", "seen"), ("", "documented")] {
+        let site = Site::new();
+        site.run_at_terminal("y", answer);
+        site.fixture.write_program("careless/fence_web", &AGENT.replace(r#"put "$plug" "$1""#, "exit 0"));
+
+        let case = "--property no-false-off --action off --power on --plug 3 --fault=";
+        let run = site.fixture.run_with_report(&format!("test careless/fence_web my/web {case}"));
+
+        assert_eq!(run.report()["findings"][0]["basis"], basis);
+    }
+}
+
+#[test]
 fn a_machine_that_still_has_power_stops_the_recording() {
     let site = Site::new();
 
     assert!(site.run_at_terminal("y", "n").contains("REPORTS OFF FOR A MACHINE THAT HAS POWER"));
     assert_eq!(site.switched(), "3 off, 3 on");
+}
+
+#[test]
+fn after_a_no_nothing_is_switched_without_a_witness() {
+    let site = Site::new();
+    site.run_at_terminal("y", "n");
+
+    site.run(AGREED).assert_exit(Exit::Findings).assert_prints("kept its power");
+
+    assert_eq!(site.switched(), "3 off, 3 on");
+}
+
+#[test]
+fn the_protocol_is_taken_from_the_requests_of_the_agent() {
+    let site = Site::new();
+
+    site.run("--plug 3 --yes").assert_success().assert_prints("over http:");
+
+    let requests = Value::from(site.get("requests")).to_string();
+    assert!(requests.contains("GET") && !requests.contains("HEAD"), "{requests}");
 }
 
 #[test]

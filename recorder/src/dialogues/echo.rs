@@ -365,7 +365,9 @@ impl EchoDetector {
                 self.handle_missing_echo(&line);
             }
             if let Some(paste) = &mut self.paste {
-                paste.echoes += usize::from(self.waiting.len() < waiting);
+                // Lines without letters, such as the lengths in the protocol of Redis, recur in answers by chance.
+                paste.echoes +=
+                    usize::from(self.waiting.len() < waiting && shown.contains(char::is_alphabetic));
             }
         } else if !is_complete && self.waiting.len() == 0 {
             // The line that is being typed stops waiting if its echo has come, or if it has no text to compare.
@@ -443,6 +445,17 @@ mod tests {
             EchoStep::Masked => "#".into(),
         };
         steps.into_iter().map(text).collect()
+    }
+
+    #[test]
+    fn lengths_that_recur_in_an_answer_are_no_echo() {
+        let request = "*2\r\n$7\r\nHGETALL\r\n$5\r\npower\r\n";
+        let answer = "*2\r\n$5\r\nnode3\r\n$7\r\nrunning\r\n";
+
+        let text =
+            mark_secrets(false, &[(Agent, request), (Device, answer), (Agent, request), (Device, answer)]);
+
+        assert_eq!(text, [request, answer].concat().repeat(2));
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub mod draft_choice;
 pub mod draft_proof;
 mod forecast;
 pub mod hardware;
+mod missing_plug;
 mod plug_naming;
 pub mod plug_trial;
 mod regression;
@@ -289,7 +290,11 @@ fn play_suites(
         let progress = &mut |progress: &RunProgress| watcher.on_progress(progress);
         let (cells, coverage) = match suite {
             Suite::Regression => regression::run(plan, pairs, processes, progress, done, &mut work.troubles),
-            Suite::Conformance => conformance::run(plan, pairs, processes, progress, done),
+            Suite::Conformance => {
+                work.troubles
+                    .extend(pairs.iter().filter_map(|pair| missing_plug::check(plan, pair, processes)));
+                conformance::run(plan, pairs, processes, progress, done)
+            }
             Suite::Properties => {
                 work.cells.iter().flat_map(|cell| &cell.findings).for_each(on_finding);
                 let search = hunt::run(

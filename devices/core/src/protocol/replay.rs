@@ -5,7 +5,7 @@ mod written;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{EventKind, Map, Transcript};
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
 use fencelab_wire::serial::Line;
 
 pub(super) use self::written::PROTOCOL;
@@ -158,6 +158,14 @@ impl ReplayFace {
     }
 }
 
+/// Returns the length of the first masked bytes of a frame, if the byte before them states it, as in MQTT.
+fn stated_length(frame: &[Option<u8>]) -> Option<usize> {
+    let start = frame.iter().position(Option::is_none)?;
+    let length = frame[start..].iter().take_while(|byte| byte.is_none()).count();
+    let stated = frame[..start].last().copied().flatten()?;
+    (usize::from(stated) == length).then_some(length)
+}
+
 impl FaceSpec for ReplayFace {
     fn protocol(&self) -> &str {
         &self.transcript.header.link.protocol
@@ -179,6 +187,14 @@ impl FaceSpec for ReplayFace {
         random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
         (self.replayed.player)(self.source(), credentials, random)
+    }
+
+    fn password_length(&self) -> Option<usize> {
+        let is_stream = self.transport().is_stream();
+        self.transcript.events.iter().filter(|_| is_stream).find_map(|event| match &event.kind {
+            EventKind::Say { from: Side::Agent, body: MessageBody::Hex(bytes) } => stated_length(&bytes.0),
+            _ => None,
+        })
     }
 
     fn replay_pace(&self, wanted: Pace) -> Option<Pace> {

@@ -199,6 +199,11 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         true
     }
 
+    /// Returns the length that the password must have, if recorded requests state that length.
+    fn password_length(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns the longest time for which any of its rules applies after an event.
     fn longest_rule(&self) -> Duration {
         Duration::ZERO

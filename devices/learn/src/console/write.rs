@@ -12,7 +12,7 @@ use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadd
 use crate::description;
 use crate::description::{list, quoted};
 use crate::device::{LearnOptions, NamedTranscript};
-use crate::escape::escape_controls;
+use crate::escape::{escape_controls, literal};
 use crate::http::for_plug;
 use crate::timing;
 use fencelab_devices::Power;
@@ -451,20 +451,6 @@ pub(super) fn key(pattern: &str) -> Option<String> {
     }
     // In caret notation, the letter differs from its control character in bit 6.
     u8::try_from(c).ok().map(|byte| format!("^{}", char::from(byte ^ 0x40)))
-}
-
-/// Escapes a text so that nothing in it is template syntax.
-fn literal(text: &str) -> String {
-    let mut literal = String::new();
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        if c == '{' && chars.peek().is_some_and(|next| matches!(next, '{' | '%' | '#')) {
-            literal.push_str("{{ \"{\" }}");
-        } else {
-            literal.push(c);
-        }
-    }
-    literal
 }
 
 /// Formats a text of several lines as a readable TOML string.

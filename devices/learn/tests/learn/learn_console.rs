@@ -76,6 +76,25 @@ fn a_logout_is_no_order_and_an_on_within_a_reboot_is_one() {
 }
 
 #[test]
+fn a_state_in_braces_is_no_template_syntax() {
+    let mut recordings = [
+        card("status", None, &["On"]),
+        card("off", Some(0), &["On", "down", "Off"]),
+        card("on", Some(0), &["Off", "up", "On"]),
+    ];
+    for named in &mut recordings {
+        let text = named
+            .transcript
+            .canonical()
+            .replace("Power: On", "Power: {On}")
+            .replace("Power: Off", "Power: {Off}");
+        named.transcript = Transcript::read(&named.name, text.as_bytes()).unwrap();
+    }
+
+    assert_eq!(learned(&recordings).proof.differences, []);
+}
+
+#[test]
 fn a_cycle_is_a_line_after_which_the_plug_comes_back_by_itself() {
     let off = card("off", Some(0), &["On", "down", "Off"]);
     let seen = learned(&[off.clone(), card("reboot", Some(0), &["On", "again", "Off", "On", "leave"])]);

@@ -69,8 +69,8 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     }
     if !agent.call.holds_password() {
         eprintln!(
-            "The agent was given no password. The emulated device does not know a password or a community that is built into \
-             the agent. Make the agent read it from an option, and repeat this command with --force."
+            "The agent was given no password. If a password or a community is built into the agent, the emulated device \
+             does not know it. In that case, make the agent read it from an option, and repeat this command with --force."
         );
     }
     let words = format!(

@@ -1,15 +1,17 @@
 //! Works out the protocol of a device, and the ways in which its agent may be led through the recorder.
 
-use std::io::{Read, Write};
+use std::io::Read;
 use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
 use clap::ValueEnum;
 use fencelab_transcript::call::CallTemplate;
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 
 use super::agent::{RealAgent, is_set};
 use super::args::NewArgs;
+use super::certificate::AUTHORITY;
 use super::login::value_of;
 use super::questions::Questions;
 use crate::address;
@@ -196,11 +198,15 @@ fn default_port(agent: &RealAgent, link: Option<LinkName>) -> Option<u16> {
     }
 
     // A standard default follows the flags, and the metadata shows it without them.
-    match link.or(is_set(agent, &["ssl", "ssl_secure", "ssl_insecure"]).then_some(LinkName::Https)) {
+    match link.or(uses_tls(agent).then_some(LinkName::Https)) {
         Some(link) => PORTS.iter().find(|(known, _)| *known == link).map(|(_, port)| *port),
         // Agents that speak no telnet advertise its port too, if they have no use for the option.
         None => advertised.filter(|port| *port != 23 || agent.parameter(&["telnet_path"]).is_some()),
     }
+}
+
+fn uses_tls(agent: &RealAgent) -> bool {
+    is_set(agent, &["ssl", "ssl_secure", "ssl_insecure"]) || agent.call.holds(AUTHORITY)
 }
 
 fn standard_link(port: u16) -> Option<LinkName> {
@@ -210,6 +216,10 @@ fn standard_link(port: u16) -> Option<LinkName> {
 fn link_at(agent: &RealAgent, port: u16, questions: &mut Questions) -> Result<LinkName, VerbError> {
     if let Some(link) = standard_link(port) {
         return Ok(link);
+    }
+
+    if uses_tls(agent) {
+        return Ok(LinkName::Https);
     }
 
     let device = join(&agent.host, port);
@@ -227,26 +237,12 @@ fn link_at(agent: &RealAgent, port: u16, questions: &mut Questions) -> Result<Li
     })
 }
 
-/// Recognises a server by its greeting, or by its answer to a request that changes nothing.
+/// Recognises a server by its greeting. It sends nothing, because some relay boards take any byte for a command.
 fn greet(mut stream: TcpStream) -> std::io::Result<LinkName> {
     stream.set_read_timeout(Some(GREETING_TIME))?;
-    if stream.peek(&mut [0]).is_err() {
-        stream.write_all(b"HEAD / HTTP/1.1\r\nHost: device\r\n\r\n")?;
-    }
-
-    stream.set_read_timeout(Some(ANSWER_TIME))?;
-    let mut answer = [0; 256];
-    let length = match stream.read(&mut answer) {
-        Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => 0,
-        // A device with a protocol of its own may ignore what it does not understand.
-        Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return Ok(LinkName::Raw),
-        length => length?,
-    };
-    Ok(match &answer[..length] {
-        // A server of TLS hangs up, sends an alert, or complains in plain HTTP.
-        [] | [0x15, ..] => LinkName::Https,
-        text if text.starts_with(b"HTTP/") && text.get(9..12) == Some(b"400") => LinkName::Https,
-        text if text.starts_with(b"HTTP/") => LinkName::Http,
+    let mut greeting = [0; 256];
+    let length = stream.read(&mut greeting).unwrap_or(0);
+    Ok(match &greeting[..length] {
         text if text.starts_with(b"SSH-") => LinkName::Ssh,
         // Each option of telnet begins with this byte.
         text if text.contains(&0xff) => LinkName::Telnet,
@@ -254,8 +250,32 @@ fn greet(mut stream: TcpStream) -> std::io::Result<LinkName> {
     })
 }
 
+/// Returns the protocol that the agent has begun to speak in a recording of bare TCP, if the recorder knows it.
+pub(super) fn spoken_link(recording: &Transcript) -> Option<LinkName> {
+    let first_bytes = recording.events.iter().find_map(|event| match &event.kind {
+        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => {
+            Some(text.clone().into_bytes())
+        }
+        EventKind::Say { from: Side::Agent, body: MessageBody::Hex(bytes) } => Some(bytes.to_lossy()),
+        _ => None,
+    })?;
+    link_of_opening(&first_bytes)
+}
+
+fn link_of_opening(bytes: &[u8]) -> Option<LinkName> {
+    let first_line = bytes.split(|byte| matches!(byte, b'\r' | b'\n')).next()?;
+    match bytes {
+        // A record of the TLS handshake.
+        [0x16, 0x03, ..] => Some(LinkName::Https),
+        _ if bytes.starts_with(b"SSH-") => Some(LinkName::Ssh),
+        _ if first_line.ends_with(b" HTTP/1.1") || first_line.ends_with(b" HTTP/1.0") => Some(LinkName::Http),
+        _ => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::io::Write;
     use std::net::TcpListener;
 
     use super::*;
@@ -270,6 +290,29 @@ mod tests {
             server.accept().unwrap().0.write_all(greeting).unwrap();
 
             assert_eq!(greet(client).unwrap(), link);
+        }
+    }
+
+    #[test]
+    fn a_silent_server_gets_no_byte() {
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let client = TcpStream::connect(server.local_addr().unwrap()).unwrap();
+
+        assert_eq!(greet(client).unwrap(), LinkName::Raw);
+
+        assert_eq!(server.accept().unwrap().0.read(&mut [0]).unwrap(), 0);
+    }
+
+    #[test]
+    fn the_first_bytes_of_the_agent_show_its_protocol() {
+        for (bytes, link) in [
+            (&b"\x16\x03\x01\x02\x00\x01"[..], Some(LinkName::Https)),
+            (b"GET /outlets HTTP/1.1\r\nHost: pdu\r\n", Some(LinkName::Http)),
+            (b"SSH-2.0-OpenSSH_9.2\r\n", Some(LinkName::Ssh)),
+            (b"GET power\r\n", None),
+            (b"\x10\x22\x00\x04MQTT", None),
+        ] {
+            assert_eq!(link_of_opening(bytes), link);
         }
     }
 }

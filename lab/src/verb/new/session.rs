@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use fencelab_devices::Power;
 use fencelab_exec::isolation;
 use fencelab_suites::Action;
-use fencelab_suites::draft_proof::{Observation, TRIAL};
+use fencelab_suites::draft_proof::{Observation, PowerWitness, TRIAL};
 use fencelab_transcript::{ActionMark, Transcript, review};
 
 use super::folder::DraftFolder;
@@ -23,7 +23,7 @@ use super::plug_places::PlugCommands;
 use super::questions::Questions;
 use super::recorder::{RecordedCall, Recorder, Request};
 use super::requests::{SentRequest, StatusRequests};
-use super::route::Route;
+use super::route::{Route, spoken_link};
 use super::watch::Watch;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
@@ -84,6 +84,7 @@ pub(super) fn record(
     }
     session.await_earlier_orders();
     session.restore()?;
+    session.check_earlier_witness()?;
     if let Some(status) = &first_status {
         session.prove_status(status)?;
     }
@@ -117,7 +118,7 @@ fn find_route(
         // An agent that ignores a guessed port must not send an order to its usual port on this machine.
         for route in routes.iter().filter(|route| action == Action::Status || !route.is_guess) {
             check_interrupt(recorder)?;
-            let call = recorder.call(route, Request::new(action, plan.first_plug()), false);
+            let (mut route, call) = first_call(recorder, route, Request::new(action, plan.first_plug()));
             if quotation.is_empty() || call.transcript.is_some() {
                 quotation.clone_from(&call.quotation);
             }
@@ -136,7 +137,6 @@ fn find_route(
                 first_status::check_readable(transcript, !recorder.agent.login.password.is_empty())?;
             }
 
-            let mut route = route.clone();
             let may_be_redfish = recorder.args.link.is_none() && route.link == LinkName::Https;
             if may_be_redfish && transcript.canonical().contains("GET /redfish/v1") {
                 route.link = LinkName::Redfish;
@@ -167,6 +167,19 @@ fn find_route(
         words += " If the option for its action is called neither `action` nor `option`, add that option with the value `status`.";
     }
     Err(VerbError::new(ExitKind::Network, words + &network_advice(recorder)))
+}
+
+/// Calls the agent over a route. If bare TCP was only assumed, and the agent speaks a known protocol, it is called again over that.
+fn first_call(recorder: &Recorder<'_>, route: &Route, request: Request<'_>) -> (Route, RecordedCall) {
+    let call = recorder.call(route, request, false);
+    let is_assumed = recorder.args.link.is_none() && route.link == LinkName::Raw;
+    let Some(link) = call.transcript.as_ref().filter(|_| is_assumed).and_then(spoken_link) else {
+        return (route.clone(), call);
+    };
+
+    let route = Route { link, ..route.clone() };
+    let call = recorder.call(&route, request, false);
+    (route, call)
 }
 
 /// Returns whether only an exit code of 0 speaks for a `status` that the agent does not advertise, and the user doubts.
@@ -400,8 +413,9 @@ impl Session<'_> {
 
     fn switch_and_back(&mut self, plug: &str) -> Result<(), VerbError> {
         let first = self.known_state(plug)?;
-        // An earlier answer was about the recordings that are replaced now.
-        self.folder.notes.witness.take_if(|witness| witness.plug == plug && !self.is_disabling);
+        // An earlier yes was about the recordings that are replaced now. Only a new yes replaces a no.
+        let is_replaced = |witness: &mut PowerWitness| witness.plug == plug && witness.lost_power;
+        self.folder.notes.witness.take_if(|witness| is_replaced(witness) && !self.is_disabling);
         if self.reads_state {
             let status = self.status(plug);
             if status.state() != Some(first) {

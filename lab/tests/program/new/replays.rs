@@ -112,6 +112,17 @@ fn an_agent_that_searches_the_whole_answer_for_off_is_unsafe() {
 }
 
 #[test]
+fn a_later_change_that_calls_a_missing_plug_off_does_not_pass_either() {
+    let site = Site::with_random_words();
+    site.run(AGREED).assert_success();
+
+    site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");
+
+    let run = site.fixture.run("test ./fence_web my/web --suite conformance --action off");
+    run.assert_exit(Exit::Untested).assert_prints("for a plug that does not exist");
+}
+
+#[test]
 fn a_replay_does_not_pass_an_agent_that_calls_a_missing_plug_off() {
     let site = Site::with_random_words();
     site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");

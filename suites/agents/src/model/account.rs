@@ -42,6 +42,10 @@ impl Account {
             user.clone_into(&mut account.user);
         }
 
+        if let Some(length) = face.and_then(FaceSpec::password_length) {
+            account.password = account.password.chars().cycle().take(length).collect();
+        }
+
         for detail in case.details.iter() {
             match detail {
                 CallDetail::User(UserStyle::At) => account.user += "@example.org",

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::documents;
 use crate::model::metadata::AgentMetadata;
+use crate::model::only_plug;
 use crate::model::protocol;
 use crate::model::run::AgentRun;
 use crate::model::source_report::ConditionBasis;
@@ -89,9 +90,11 @@ pub(crate) fn has_source(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool
 /// Returns whether the device has answered, and hardware has given each of those answers.
 ///
 /// A description is never enough, even if it was checked against a recording, because that covers only some of its answers.
+/// A recording does not show whether it came from hardware or from a simulator, so a user must have seen a machine lose power.
 fn has_answers_of_hardware(spec: &DeviceSpec, run: &AgentRun) -> bool {
     let mut deciding = run.requests.iter().filter(|request| request.kind != RequestKind::Session).peekable();
     !spec.provenance.is_from_software()
+        && only_plug::witnessed_plug(spec).is_some()
         && deciding.peek().is_some()
         && deciding.all(|request| request.origin == AnswerOrigin::Recorded)
 }

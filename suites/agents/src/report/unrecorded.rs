@@ -1,8 +1,6 @@
 //! Says which answers a device had to invent, and how to record the real ones.
 
 use fencelab_devices::{DeviceSpec, Invention, ReplayFace};
-use fencelab_transcript::Transcript;
-use fencelab_transcript::actions::MarkedPower;
 
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::ReportCell;
@@ -15,9 +13,6 @@ use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::report::Report;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
-
-/// The recording in which `new` has asked for a plug that does not exist.
-const MISSING_PLUG: &str = "missing-plug.jsonl";
 
 /// The checks that other cases cannot pass while an ordinary call is not judged.
 const ABOUT_EVERY_CALL: [Property; 3] = [Property::NoFalseOff, Property::RightPlug, Property::EveryAction];
@@ -45,17 +40,6 @@ impl Report {
 
 /// Adds the missing recordings to a report whose cells have no verdicts yet.
 pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
-    for pair in
-        pairs.iter().filter(|pair| pair.subject.command.is_none() && takes_missing_plug_for_off(&pair.spec))
-    {
-        let message = format!(
-            "{} on {}: in {MISSING_PLUG}, the recorded agent reports \"off\" for a plug that does not exist, and this draft \
-             cannot test that. Fix the agent, and record again with `fencelab new --force`",
-            pair.subject.agent, pair.spec.id
-        );
-        let part = UntestedPart::new(UntestedReason::Other, message).with_subject(MISSING_PLUG);
-        report.add_trouble(part.with_agent(&pair.subject.agent).with_device(&pair.spec.id));
-    }
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
         let hosts = command.other_hosts();
         if !hosts.is_empty() {
@@ -97,14 +81,6 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         }
         coverage.unrecorded.extend(answers);
     }
-}
-
-/// A draft that only replays has no case for a missing plug, so its recording is all that is known about that.
-fn takes_missing_plug_for_off(spec: &DeviceSpec) -> bool {
-    let text = (!spec.left_out_faults().is_empty()).then(|| spec.folder.read(MISSING_PLUG).ok()).flatten();
-    let transcript = text.and_then(|text| Transcript::read(MISSING_PLUG, &*text).ok());
-    transcript
-        .is_some_and(|it| it.actions().iter().any(|action| action.found_power() == Some(MarkedPower::Off)))
 }
 
 fn withhold_passes<'a>(cells: impl Iterator<Item = &'a mut ReportCell>, case: &UnjudgedCase) {

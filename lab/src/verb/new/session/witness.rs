@@ -13,6 +13,21 @@ use crate::verb::new::plan::describe_plug;
 const ANSWER_LIMIT: Duration = Duration::from_secs(60);
 
 impl Session<'_> {
+    /// Refuses to switch again without a witness, if the machine kept its power the last time.
+    pub(super) fn check_earlier_witness(&self) -> Result<(), VerbError> {
+        let Some(witness) = self.denial().filter(|_| self.questions.is_none()) else { return Ok(()) };
+        let words = format!(
+            "in an earlier run, you answered that the machine on {} kept its power, so nothing was switched. Correct \
+             the agent or the cabling. Then repeat this command on a terminal, without --yes, and answer the question again",
+            describe_plug(&witness.plug)
+        );
+        Err(VerbError::new(ExitKind::Findings, words))
+    }
+
+    fn denial(&self) -> Option<&PowerWitness> {
+        self.folder.notes.witness.as_ref().filter(|witness| !witness.lost_power)
+    }
+
     /// Asks once, while the agent reports the plug as off. It fails if the machine still has power.
     pub(super) fn ask_witness(&mut self, plug: &str) -> Result<(), VerbError> {
         let Some(questions) = self.questions.take() else { return Ok(()) };
@@ -26,6 +41,7 @@ impl Session<'_> {
         let lost_power = match answer.to_lowercase().as_str() {
             "y" | "yes" => true,
             "n" | "no" => false,
+            _ if self.denial().is_some() => false,
             _ => return Ok(()),
         };
 

@@ -119,7 +119,8 @@ fn session_steps(
         let content = session.text(start..end);
         let is_frame = frames.is_some() && keys.len() > 1;
         let output = session.output_after(end);
-        let output = if is_frame && std::str::from_utf8(&output).is_err() {
+        let is_binary = is_frame || !output.iter().any(u8::is_ascii_graphic);
+        let output = if is_binary && std::str::from_utf8(&output).is_err() {
             frame_text(&Vec::from_iter(output.iter().copied().map(Some)))
         } else {
             String::from_utf8_lossy(&output).into_owned()
