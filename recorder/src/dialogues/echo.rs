@@ -350,10 +350,11 @@ impl EchoDetector {
             }
             // The rest of this line must not count as the echo of another one.
             self.reply.line.clear();
-            if is_exact_echo && !self.reply.prompt.trim_ascii().is_empty() {
+            let has_prompt = !self.reply.prompt.trim_ascii().is_empty();
+            if is_exact_echo && has_prompt {
                 self.prompts.insert(self.reply.prompt.clone());
             }
-            if is_exact_echo {
+            if is_exact_echo && (has_prompt || shown.contains(char::is_alphabetic)) {
                 self.assume_echo();
             }
         } else if is_complete && !shown.is_empty() {

@@ -252,14 +252,18 @@ fn greet(mut stream: TcpStream) -> std::io::Result<LinkName> {
 
 /// Returns the protocol that the agent has begun to speak in a recording of bare TCP, if the recorder knows it.
 pub(super) fn spoken_link(recording: &Transcript) -> Option<LinkName> {
-    let first_bytes = recording.events.iter().find_map(|event| match &event.kind {
-        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => {
+    // A request may be masked as a password at a console, so the answer counts too.
+    [Side::Agent, Side::Device].into_iter().find_map(|side| link_of_opening(&first_bytes(recording, side)?))
+}
+
+fn first_bytes(recording: &Transcript, side: Side) -> Option<Vec<u8>> {
+    recording.events.iter().find_map(|event| match &event.kind {
+        EventKind::Say { from, body: MessageBody::Text(text) } if *from == side => {
             Some(text.clone().into_bytes())
         }
-        EventKind::Say { from: Side::Agent, body: MessageBody::Hex(bytes) } => Some(bytes.to_lossy()),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } if *from == side => Some(bytes.to_lossy()),
         _ => None,
-    })?;
-    link_of_opening(&first_bytes)
+    })
 }
 
 fn link_of_opening(bytes: &[u8]) -> Option<LinkName> {
@@ -268,6 +272,7 @@ fn link_of_opening(bytes: &[u8]) -> Option<LinkName> {
         // A record of the TLS handshake.
         [0x16, 0x03, ..] => Some(LinkName::Https),
         _ if bytes.starts_with(b"SSH-") => Some(LinkName::Ssh),
+        _ if bytes.starts_with(b"HTTP/1.") => Some(LinkName::Http),
         _ if first_line.ends_with(b" HTTP/1.1") || first_line.ends_with(b" HTTP/1.0") => Some(LinkName::Http),
         _ => None,
     }

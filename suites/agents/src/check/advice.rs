@@ -357,7 +357,7 @@ mod tests {
             (Property::EveryAction, Refusal, Symptom::Fails, "variant=hung-guest", "cut the power"),
             (Property::NoFalseOff, Lie, Symptom::FalseOff, "variant=namesake-last", "several machines"),
             (Property::NoFalseOff, Lie, Symptom::FalseOff, "variant=translated", "LC_ALL=C"),
-            (Property::NoFalseOff, Lie, Symptom::FalseOff, "names=21", "read on"),
+            (Property::NoFalseOff, Lie, Symptom::FalseOff, "names=21", "keep reading"),
         ] {
             let triggers = Vec::from_iter((!shape.is_empty()).then(|| Condition::of_shape(shape)));
             let (check, symptom) = (property.name().to_owned(), Some(symptom));

@@ -350,11 +350,19 @@ mod tests {
         assert_eq!(of_case(&case, &spec), Possible, "only the agent has this state");
     }
 
+    fn add_witness(spec: &mut DeviceSpec) {
+        let notes = br#"{"witness": {"plug": "", "lost-power": true}}"#;
+        spec.folder =
+            fencelab_devices::corpus::DeviceFolder::in_memory("draft".as_ref(), &[(".new.json", notes)]);
+    }
+
     #[test]
     fn seen_needs_a_recording_of_each_deciding_answer() {
         use AnswerOrigin::{Described, Generalised, Recorded};
-        let (case, spec) = in_corpus("dell/idrac9", "", "");
+        let (case, mut spec) = in_corpus("dell/idrac9", "", "");
         assert!(!spec.provenance.checked.is_empty());
+        assert_eq!(of_run(&case, &spec, &AgentMetadata::default(), &run_with(&[Recorded])), Documented);
+        add_witness(&mut spec);
 
         for (origins, expected) in [
             (&[Recorded, Recorded][..], Seen),
@@ -370,6 +378,7 @@ mod tests {
     #[test]
     fn a_recording_of_software_is_not_seen_on_hardware() {
         let (case, mut spec) = in_corpus("openipmi/ipmi_sim", "", "");
+        add_witness(&mut spec);
         let run = run_with(&[AnswerOrigin::Recorded]);
         let basis = |spec: &DeviceSpec| of_run(&case, spec, &AgentMetadata::default(), &run);
         assert_eq!(basis(&spec), Documented);

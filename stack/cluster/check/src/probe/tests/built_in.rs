@@ -131,7 +131,7 @@ fn a_crossed_label_withholds_the_commands_for_other_devices_of_both_nodes() {
     let report = host.probe(&[&devices[0], &devices[1]], "");
 
     assert_eq!(crossed_nodes(&report), ["n1"]);
-    assert!(!report.to_string().contains("pcs stonith update"), "{report}");
+    assert!(!fixes(&report).iter().any(|fix| fix.contains("snmp_version")), "{report}");
 }
 
 #[test]
