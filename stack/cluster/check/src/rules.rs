@@ -8,6 +8,7 @@ mod crossed;
 mod known_bugs;
 mod names;
 mod options;
+mod placeholders;
 mod plugs;
 mod priorities;
 mod race;

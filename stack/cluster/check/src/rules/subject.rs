@@ -7,8 +7,8 @@ use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::rules::QuorumRules;
 
 use super::{
-    addresses, cluster_options, coverage, crossed, known_bugs, names, options, plugs, race, recommended,
-    redundancy, reservations, sbd, status, unknowns, versions, watchdog,
+    addresses, cluster_options, coverage, crossed, known_bugs, names, options, placeholders, plugs, race,
+    recommended, redundancy, reservations, sbd, status, unknowns, versions, watchdog,
 };
 use crate::CheckFinding;
 use crate::ownership::Ownership;
@@ -39,6 +39,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     plugs::shared_plugs,
     crossed::crossed_names,
     addresses::unusable,
+    placeholders::unfilled,
     plugs::split_feeds,
     plugs::cycled_feeds,
     plugs::repeated_nodes,

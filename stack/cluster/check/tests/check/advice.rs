@@ -64,6 +64,16 @@ fn a_fix_has_a_placeholder_for_what_the_configuration_does_not_say() {
 }
 
 #[test]
+fn a_placeholder_that_was_not_filled_in_is_an_error() {
+    let pasted = "stonith update azure 'pcmk_host_map=ash:vm-1;elm:PLUG'";
+
+    let report = run_check(edit_guide("azure-sles", pasted), None);
+
+    assert_eq!(report.verdict, fencelab_check::CheckVerdict::Failed, "{report}");
+    assert!(report.to_string().contains("still has the placeholder PLUG"), "{report}");
+}
+
+#[test]
 fn an_assumed_route_causes_no_error() {
     for edits in [
         "fencing-topology - | pdu-a-hosts - | pdu-b-hosts -",
