@@ -12,4 +12,7 @@ mod transfers;
 pub use load::{LoadMessage, load, load_of_events};
 pub use statistics::{Counter, MessageTotals, Statistics};
 pub use times::TimePercentiles;
+
+/// The ending by which a transcript marks a multicast address in the details of a session.
+pub(crate) const GROUP_SUFFIX: &str = " group";
 pub use transfers::{Transfer, TransferCollector, TransferKind, Transfers};

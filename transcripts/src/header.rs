@@ -28,6 +28,16 @@ pub struct TranscriptHeader {
 }
 
 impl TranscriptHeader {
+    /// The words in `provenance` before the name of an imported file. That name may be private, so `contribute` removes it.
+    /// Stored transcripts have these words, so they cannot change.
+    pub const IMPORTED_FROM: &str = "imported from ";
+
+    /// Returns the provenance of a transcript that was made from a file.
+    #[must_use]
+    pub fn imported_from(file: &str) -> String {
+        format!("{}{file}", Self::IMPORTED_FROM)
+    }
+
     /// Creates a header of the [current](FormatVersion::CURRENT) version without optional fields.
     pub fn new(device: DeviceIdentity, link: LinkInfo) -> Self {
         Self {

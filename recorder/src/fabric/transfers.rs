@@ -59,7 +59,7 @@ impl SessionEnds {
     fn new(details: &Map) -> Option<Self> {
         let agent = host(details.get("agent")?.as_str()?);
         let device = details.get("device")?.as_str()?;
-        if device.ends_with(" group") {
+        if device.ends_with(super::GROUP_SUFFIX) {
             return Some(Self { agent, device: None });
         }
         // Traffic within one host needs two nodes, too.

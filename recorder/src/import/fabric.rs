@@ -214,7 +214,7 @@ impl<R: Read + Seek> Capture<R> {
         let header = TranscriptHeader {
             captured: captured.map(redacting_writer::format_captured),
             by: options.by.clone(),
-            provenance: Some(format!("imported from {base_name}")),
+            provenance: Some(TranscriptHeader::imported_from(base_name)),
             redacted: options.fabric.redacted().iter().copied().map(String::from).collect(),
             ..TranscriptHeader::new(identity, link)
         };

@@ -76,7 +76,7 @@ pub fn import(name: &str, bytes: &[u8]) -> Result<(Transcript, Vec<String>), Str
     ];
     let file = name.rsplit('/').next().unwrap_or(name);
     let header = TranscriptHeader {
-        provenance: Some(format!("a file of ipmi_sim, imported from {file}")),
+        provenance: Some(format!("a file of ipmi_sim, {}", TranscriptHeader::imported_from(file))),
         ..TranscriptHeader::new(
             DeviceIdentity::new("unknown", "unknown"),
             LinkInfo::new("ipmi", "udp", Some(623)),

@@ -251,7 +251,7 @@ fn header(
     TranscriptHeader {
         captured: start.map(redacting_writer::format_captured),
         by: options.by.clone(),
-        provenance: Some(format!("imported from {}", file.rsplit('/').next().unwrap_or(file))),
+        provenance: Some(TranscriptHeader::imported_from(file.rsplit('/').next().unwrap_or(file))),
         ..TranscriptHeader::new(identity, options.link.info(Some(device.port())))
     }
 }

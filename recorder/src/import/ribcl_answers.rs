@@ -64,7 +64,7 @@ pub fn import(source: &str, files: &[(String, Vec<u8>)], options: &ConsoleOption
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let header = TranscriptHeader {
         by: options.by.clone(),
-        provenance: Some(format!("answers of an iLO, imported from {source}")),
+        provenance: Some(format!("answers of an iLO, {}", TranscriptHeader::imported_from(source))),
         ..TranscriptHeader::new(identity, link)
     };
     Transcript { header, events }

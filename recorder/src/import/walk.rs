@@ -302,7 +302,7 @@ fn transcript(
     let names = if redacted { SnmpOverUdp.redacted() } else { &[] };
     let header = TranscriptHeader {
         by: options.by.clone(),
-        provenance: Some(format!("a walk, imported from {file}")),
+        provenance: Some(format!("a walk, {}", TranscriptHeader::imported_from(file))),
         redacted: names.iter().copied().map(String::from).collect(),
         ..TranscriptHeader::new(identity, options.link.info(None))
     };

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use fencelab_learn::NamedTranscript;
 use fencelab_learn::verify::DeviceRecording;
 use fencelab_recorder::anonymize::is_understood;
-use fencelab_transcript::{EventKind, Transcript};
+use fencelab_transcript::{EventKind, Transcript, TranscriptHeader};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -163,8 +163,8 @@ impl SourceRecording {
         }
         parts.push(match header.provenance.as_deref() {
             // The name of the imported file may be private.
-            Some(text) => match text.split_once("imported from ") {
-                Some((before, _)) => format!("{before}imported from a file"),
+            Some(text) => match text.split_once(TranscriptHeader::IMPORTED_FROM) {
+                Some((before, _)) => format!("{before}{}", TranscriptHeader::imported_from("a file")),
                 None => text.to_owned(),
             },
             None => "a transcript of unknown origin".to_owned(),

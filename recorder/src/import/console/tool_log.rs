@@ -51,7 +51,7 @@ pub(super) fn import(file: SourceFile<'_>, options: &ConsoleOptions) -> ConsoleI
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let header = TranscriptHeader {
         by: options.by.clone(),
-        provenance: Some(format!("imported from {}", file.name.rsplit('/').next().unwrap_or(file.name))),
+        provenance: Some(TranscriptHeader::imported_from(file.name.rsplit('/').next().unwrap_or(file.name))),
         redacted: vec!["password".to_owned(), "token".to_owned()],
         ..TranscriptHeader::new(identity, LinkInfo::new(NAME, "pipe", None))
     };

@@ -49,7 +49,7 @@ pub(in super::super) fn partly_masked(
     let header = TranscriptHeader {
         captured: began.map(redacting_writer::format_captured),
         by: options.by.clone(),
-        provenance: Some(format!("imported from {file}")),
+        provenance: Some(TranscriptHeader::imported_from(file)),
         redacted: protocol.redacted().iter().copied().map(String::from).collect(),
         ..TranscriptHeader::new(identity, LinkInfo::new(protocol.name(), protocol.transport(), port))
     };

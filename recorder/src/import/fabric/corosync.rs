@@ -19,6 +19,7 @@ use fencelab_transcript::{LinkInfo, Map};
 use super::packets::RereadableCapture;
 use super::sessions::SessionTable;
 use super::{CaptureSurvey, EncryptedPackets, PacketConverter, SkippedPackets};
+use crate::fabric::GROUP_SUFFIX;
 use convert::CorosyncConverter;
 use datagram::CorosyncPayload;
 use flows::CorosyncFlows;
@@ -136,7 +137,7 @@ enum NodeEnd {
 fn details(nodes: &NodeAddresses, agent: NodeEnd, device: NodeEnd) -> Map {
     let name = |end: NodeEnd| match end {
         NodeEnd::All => "all nodes".to_owned(),
-        NodeEnd::At(address) if NodeAddresses::is_group(address) => format!("{address} group"),
+        NodeEnd::At(address) if NodeAddresses::is_group(address) => format!("{address}{GROUP_SUFFIX}"),
         NodeEnd::At(address) => match nodes.node_at(address) {
             Some(node) => format!("{address} node {node}"),
             None => address.to_string(),
