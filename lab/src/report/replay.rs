@@ -248,6 +248,8 @@ impl ReplayReport {
         let commands = passed.flat_map(|row| &row.power_commands).filter(|command| seen.insert(*command));
         let commands = Vec::from_iter(commands.map(String::as_str));
         Some(match commands.split_at(commands.len().min(NAMED_COMMANDS)) {
+            // A row that differs has named its own commands.
+            ([], _) if self.rows.iter().any(|row| !row.power_commands.is_empty()) => return None,
             ([], _) => "No power commands were compared, because fencelab recognised none in the recording."
                 .to_owned(),
             (named, []) => format!("Compared power commands: {}.", named.join("; ")),

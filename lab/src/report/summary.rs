@@ -54,6 +54,10 @@ pub(crate) fn render(
     // The first line is not wrapped, so that `head -1` prints the whole answer.
     let mut opening = answer::opening(outcome).map(|it| harmless(&it) + "\n").unwrap_or_default();
     opening.extend(outcome.unconfirmed_danger().map(|it| wrap_text(it, 0, narrow.width) + "\n"));
+    // The dialogues of single cases can be hundreds of lines long.
+    if opening.is_empty() && verdicts.is_empty() && !view.runs.is_empty() {
+        opening = format!("Result: {}.\n", harmless(&outcome.headline().1));
+    }
 
     let mut parts = vec![
         opening,

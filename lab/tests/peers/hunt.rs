@@ -58,7 +58,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     let id = finding["id"].as_str().unwrap();
     assert_eq!((&finding["class"], &finding["property"]), (&"lie".into(), &"no-false-off".into()));
     assert_eq!(&cause["id"], &finding["cause"]);
-    assert!(text.contains(&format!("{id} unsafe: `off` reports a running node as off")), "{text}");
+    assert!(text.contains(&format!("{id} possibly unsafe: `off` reports a running node as off")), "{text}");
     assert_eq!(report["shard"], serde_json::json!({"part": 1, "of": 1}));
     assert_eq!(finding["plugs"].as_array().unwrap().len(), 1);
     assert!(
@@ -76,7 +76,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     }
 
     let html = std::fs::read_to_string(at("r.html")).unwrap();
-    for part in [&format!("id=\"{id}\""), "<svg", "agent should", "<mark>", "upstream bug report"] {
+    for part in [&format!("id=\"{id}\""), "<svg", "agent should", "<mark>", "Text for a bug report"] {
         assert!(html.contains(part), "{part:?} is missing: {html}");
     }
     assert!(!html.contains("src=") && html.contains("default-src 'none'"), "the page must need nothing else");
@@ -112,7 +112,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     // The replay fails again.
     let again = type_in(replay, folder.path());
     assert_eq!(again.status.code(), Some(1), "{}", all_output(&again));
-    assert!(all_output(&again).contains(&format!("{id} unsafe: `off`")), "{}", all_output(&again));
+    assert!(all_output(&again).contains(&format!("{id} possibly unsafe: `off`")), "{}", all_output(&again));
 }
 
 #[test]

@@ -100,7 +100,7 @@ impl MarkArgs {
         }
         if !self.state.is_empty() && self.state.len() != statuses {
             return Err(format!(
-                "--state needs one state for each `status` in --action, but the number of `status` actions is {statuses}"
+                "--state needs one state for each `status` in --action, which has {statuses} of them"
             ));
         }
 

@@ -86,7 +86,11 @@ fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
     for (property, result) in &trial.verdicts {
         match result {
             CheckResult::Held(evidence) => lines.push(("passed", format!("{property}: {evidence}"))),
-            CheckResult::Broken(breach) => lines.push(("failed", format!("{property}: {}", breach.evidence))),
+            CheckResult::Broken(breach) => {
+                // In a comparison, an improvement is a difference too.
+                let name = if breach.class.is_failure() { "failed" } else { "differed" };
+                lines.push((name, format!("{property}: {}", breach.evidence)));
+            }
             CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => {
                 lines.push(("", format!("{property} was not observed: {how}")))
             }

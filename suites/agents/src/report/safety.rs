@@ -12,6 +12,7 @@ use crate::model::finding::Finding;
 use crate::model::harm::Harm;
 use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
+use crate::model::suite::Suite;
 use crate::report::{HardwareRun, Report};
 
 /// The number of conditions that the sentence of a verdict names.
@@ -181,12 +182,13 @@ impl Report {
         let has_fenced = cell_of(if is_command { Property::EveryAction } else { Property::NoFalseOff })
             .is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
         let hardware = cells.first().and_then(|cell| self.hardware(&cell.device));
+        let lacks_search = !self.is_interrupted() && cells.iter().all(|cell| cell.suite != Suite::Properties);
 
         if let Some(gap) = hardware.and_then(HardwareRun::gap) {
             Some(gap)
         } else if cell_of(Property::SameBehaviour).is_some() {
             Some("the run has judged only the differences from the earlier version")
-        } else if hardware.is_none() && coverage.is_some_and(|it| it.narrowed) {
+        } else if hardware.is_none() && (lacks_search || coverage.is_some_and(|it| it.narrowed)) {
             Some("the options of this run selected only some of the cases")
         } else if hardware.is_none() && !(self.fixed_set && coverage.is_some_and(CaseCoverage::is_complete)) {
             Some("the run has not finished the complete set of cases")
@@ -317,7 +319,6 @@ mod tests {
     use crate::model::condition::Condition;
     use crate::model::harm::Symptom;
     use crate::model::source_report::ConditionBasis;
-    use crate::model::suite::Suite;
 
     fn false_off(fault: &str, basis: ConditionBasis) -> Finding {
         Finding {
