@@ -91,6 +91,8 @@ impl LearntLogin {
     /// Notes the part of each request of one recording.
     fn follow_session(&mut self, found: &HttpFindings<'_>, steps: &[HttpStep<'_>]) {
         let mut session: Option<(&HttpStep<'_>, BTreeSet<String>)> = None;
+        // A secret that was sent without a session, such as a signature, does not come from a later login.
+        let mut independent = BTreeSet::new();
         for (index, step) in steps.iter().enumerate() {
             let mut access = self.own_access(step);
             if access == Access::Secret
@@ -99,7 +101,7 @@ impl LearntLogin {
             {
                 access = if logs_out(step, login) { Access::LogsOut } else { Access::Token };
             } else if access != Access::Open && step.shows.is_none() && found.effect(step).is_none() {
-                let tokens = self.tokens_of(step, &steps[index + 1..]);
+                let tokens = self.tokens_of(step, &steps[index + 1..], &independent);
                 if !tokens.is_empty() {
                     access = if access == Access::Password { Access::LogsIn } else { Access::LogsInBySecret };
                     self.token_labels.extend(tokens.iter().cloned());
@@ -107,8 +109,10 @@ impl LearntLogin {
                 }
             }
 
-            if access == Access::LogsOut {
-                session = None;
+            match access {
+                Access::LogsOut => session = None,
+                Access::Secret => independent.extend(labels(masks::in_request(&step.exchange.request))),
+                _ => {}
             }
             self.access.entry(step.key).and_modify(|known| *known = access.min(*known)).or_insert(access);
         }
@@ -129,8 +133,14 @@ impl LearntLogin {
         }
     }
 
-    /// Returns the labels under which later requests show a token from the answer to this one.
-    fn tokens_of(&self, login: &HttpStep<'_>, later: &[HttpStep<'_>]) -> BTreeSet<String> {
+    /// Returns the labels under which later requests show a token from the answer to this one. `independent` has the
+    /// labels of the secrets that earlier requests have shown.
+    fn tokens_of(
+        &self,
+        login: &HttpStep<'_>,
+        later: &[HttpStep<'_>],
+        independent: &BTreeSet<String>,
+    ) -> BTreeSet<String> {
         let given = labels(masks::in_response(&login.exchange.response));
         let users = later.iter().filter(|step| self.own_access(step) == Access::Secret);
         // A described login does not take a token in place of its password.
@@ -141,6 +151,7 @@ impl LearntLogin {
         let mut held = labels(masks::in_request(&login.exchange.request));
         // A login may renew the cookie of its form.
         held.retain(|label| !given.contains(label) || self.own_access(login) != Access::Password);
+        held.extend(independent.difference(&given).cloned());
         let shown = users.flat_map(|step| labels(masks::in_request(&step.exchange.request)));
         shown.filter(|label| !held.contains(label)).collect()
     }

@@ -63,6 +63,22 @@ fn a_signed_request_may_have_any_time_and_nonce() {
 }
 
 #[test]
+fn a_signature_is_not_taken_for_the_token_of_a_later_login() {
+    let (status, order) = ("GET /vms/web?signature=********", "POST /vms/web/$V?signature=********");
+    let recordings = record("web", |action| {
+        let mut exchanges = polling(status, order, STATES)(action);
+        let login = ("PUT /self/ticket?key=********".to_owned(), "token=********".to_owned());
+        exchanges.splice(1..1, [login, ("GET /self/name?token=********".to_owned(), "db".to_owned())]);
+        exchanges
+    });
+
+    let signed = |request: &str| request.replace("********", "0123456789abcdef").replace("$V", "stop");
+    let (_, answer) = after(&learned(&recordings), &signed(order), &signed(status));
+
+    assert!(answer.contains("stopping"), "{answer}");
+}
+
+#[test]
 fn the_task_of_a_machine_is_not_its_state() {
     let answers =
         [("ACTIVE", "null"), ("ACTIVE", "powering-off"), ("SHUTOFF", "null"), ("SHUTOFF", "powering-on")]

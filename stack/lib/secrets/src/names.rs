@@ -34,7 +34,7 @@ const TOKEN_ENDINGS: &str =
 /// The lists whose words name a secret.
 pub(crate) const KEYWORD_LISTS: [&str; 3] = [PASSWORD_STEMS, PASSWORD_ENDINGS, TOKEN_ENDINGS];
 /// A name whose main word is one of these may hold a token.
-const AMBIGUOUS_WORDS: &str = "auth authentication key keys sess session sid signature ticket";
+const AMBIGUOUS_WORDS: &str = "assertion auth authentication key keys sess session sid signature ticket";
 /// These mark a token also where other words follow, as in `PDU_TOKEN_PROD`.
 const INNER_TOKEN_WORDS: &str = "accesskey apikey apitoken authtoken bearer jwt token";
 /// The tokens of an iDRAC. In lower case, these names are more often the states of outlets.

@@ -111,6 +111,7 @@ fn forms_and_nested_formats() {
             r#"{"body":"{\"pw\":\"«a\\\"b»\"}","form":"a=b&pw=«c»","xml":"<a pw=\"«d»\"/>"}"#,
             "<a>&lt;password&gt;«a&amp;amp;b»&lt;/password&gt;</a><b>{&quot;token&quot;:&quot;«c»&quot;}</b>",
             "x=«eyJwYXNzd29yZCI6ImEifQ==»&y=1",
+            "assertion=«e30.e30.c2lnbmVk»&client_assertion=«e30.e30.b3RoZXI»&client_assertion_type=urn%3Aietf",
             "pw=«Wal+nut%26»&echo=«Wal%20nut%26»",
         ],
     );
