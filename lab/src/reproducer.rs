@@ -184,7 +184,7 @@ fn check_moves(finding: &Finding, has_disks: bool) -> anyhow::Result<()> {
     // A reproducer plays only one device, so a finding with a neighbour is refused. With disks, it is accepted as long
     // as no command of the agent has moved a plug there.
     if let Some(moves) = &finding.neighbour {
-        let is_only_set_up = has_disks && !moves.contains("(command)");
+        let is_only_set_up = has_disks && !PlugTimeline::description_has_command(moves);
         ensure!(
             is_only_set_up,
             "the finding needs a second device at the next address, and a reproducer emulates only one"

@@ -29,7 +29,7 @@ pub(crate) fn terminal(
     let mut text = format!("old  {}\nnew  {}\n", side(&sides.old), side(&sides.new));
     text += &changes(comparison, width, pen);
     for trouble in problems(comparison) {
-        text += &format!("{} {}\n", pen.paint(TextRole::Bad, "trouble:"), wrap_untrusted(&trouble, 9, width));
+        text += &format!("{} {}\n", pen.paint(TextRole::Bad, "problem:"), wrap_untrusted(&trouble, 9, width));
     }
     let text_role = if comparison.exit() == ExitKind::Success { TextRole::Good } else { TextRole::Bad };
     text + &pen.paint(text_role, describe_counts(comparison)) + "\n"
@@ -196,7 +196,7 @@ pub(crate) fn html(sides: &ComparedReports, comparison: &ReportComparison) -> St
                 tr { td { (what) } td { code { (name) } } td { (report.started) } td.wide { code { (report.command) } } }
             }
         } } }
-        @for trouble in problems(comparison) { p { span.pill.bad { "trouble" } " " (trouble) } }
+        @for trouble in problems(comparison) { p { span.pill.bad { "problem" } " " (trouble) } }
         @for status in FindingChange::ALL {
             @let entries: Vec<&ComparedFinding> = comparison.entries.iter().filter(|entry| entry.status == status).collect();
             @if !entries.is_empty() {

@@ -120,7 +120,7 @@ fn notes(outcome: &RunOutcome) -> Markup {
                 (Some(text), None) => (note("odd", "incomplete", &text)),
                 (None, None) => (note("plain", "no search", "This run did not search for faults.")),
             }
-            @for trouble in &report.troubles { (note("bad", "trouble", trouble)) }
+            @for trouble in &report.troubles { (note("bad", "problem", trouble)) }
             @for missing in &report.not_observed { (note("bad", "not observed", report.without_agent_folder(missing))) }
             @for remark in report.unrecorded_remarks() { (note("odd", "not observed", report.without_agent_folder(remark))) }
             @for omitted in &report.omitted {

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
+use fencelab_wire::snmp::ParseError;
 use serde_json::Value;
 
 use crate::highlight::{AnswerHighlight, answer_range};
@@ -15,25 +16,22 @@ pub(super) fn find(event: &TranscriptEvent, words: &str, plug: Option<&str>) -> 
         MessageBody::Object { .. } => crate::protocol::message(event)
             .and_then(|(protocol, value)| protocol.highlight(value, words, plug))
             .unwrap_or_else(whole),
-        MessageBody::Hex(_) => AnswerHighlight { words: unparsed_range(event, words), bytes: None },
+        MessageBody::Hex(bytes) => {
+            AnswerHighlight { words: unparsed_range(event, &bytes.to_string(), words), bytes: None }
+        }
         MessageBody::Text(_) => whole(),
     }
 }
 
 /// Returns the range of an unreadable message's hex digits from the byte at which parsing failed.
-fn unparsed_range(event: &TranscriptEvent, words: &str) -> Range<usize> {
-    // If the position is known, the reason begins with it, as in `byte 12: …`.
-    let why = event.extra.get("why").and_then(Value::as_str).unwrap_or_default();
-    let failed_byte =
-        why.strip_prefix("byte ").and_then(|rest| rest.split(':').next()?.parse::<usize>().ok());
-    // The description is `N bytes HEX`, with two digits for each byte.
-    let digits = words.split(' ').nth(2).and_then(|digits| Some((words.find(digits)?, digits.len())));
-    match digits {
-        Some((start, length)) => {
-            start + (failed_byte.unwrap_or(0) * 2).min(length.saturating_sub(2))..start + length
-        }
-        None => 0..words.len(),
-    }
+fn unparsed_range(event: &TranscriptEvent, digits: &str, words: &str) -> Range<usize> {
+    let Some(start) = words.find(&format!(" {digits}")).map(|space| space + 1) else { return 0..words.len() };
+    let why = event.extra.get("why").and_then(Value::as_str);
+    let failed_byte = why.and_then(ParseError::stored_offset).unwrap_or(0);
+
+    // Each byte has two digits.
+    let skipped = failed_byte.saturating_mul(2).min(digits.len().saturating_sub(2));
+    start + skipped..start + digits.len()
 }
 
 #[cfg(test)]

@@ -90,7 +90,7 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
         note(TextRole::Odd, "not found on this machine, so not tested:", &outcome.missing.join(", "));
     }
     for trouble in &outcome.report.troubles {
-        note(TextRole::Bad, "trouble:", trouble);
+        note(TextRole::Bad, "problem:", trouble);
     }
     for coverage in &outcome.report.coverage {
         if let Some(column) = &coverage.plugs_by {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
-use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
-use fencelab_suites::{Action, AgentChoice, FaultRun, Finding, OptionMode, Plan, Property, Suite, run_plan};
-use fencelab_transcript::{EventKind, Transcript};
+use fencelab_suites::model::timeline::PlugTimeline;
+use fencelab_suites::{Action, AgentChoice, Finding, OptionMode, Plan, Property, Suite, run_plan};
+use fencelab_transcript::Transcript;
 
 use super::call::leads_outside;
 use super::checkout::{CheckoutAgent, shown_variable};
@@ -131,57 +131,7 @@ pub(super) fn play(
         let plan = Plan { action: Some(action), plugs, power: Some(power), shape, ..plan.clone() };
         run_plan(&plan, &mut |_| {}).trials
     });
-    trials.filter_map(read_trial).collect()
-}
-
-/// Returns the dialogue and the timeline of a run. The states at its start are those in the first mark of its
-/// transcript.
-fn read_trial(trial: FaultRun) -> Option<FurtherRun> {
-    let transcript = trial.transcript?;
-    let before = transcript.events.iter().find_map(|event| match &event.kind {
-        EventKind::Mark(mark) => Some(&mark.before),
-        _ => None,
-    })?;
-    let initial = before.iter().filter_map(|(plug, state)| Some((plug.clone(), power(state.as_str()?)?)));
-    let mut timeline = PlugTimeline::new(initial);
-    timeline.changes = ordered_changes(&trial.timeline);
-    // On a virtual clock, a plug without a delay can move in the first instant. The mark then has its new state already.
-    for change in timeline.changes.iter().rev().filter(|change| change.at.is_zero()) {
-        timeline.initial.insert(change.plug.clone(), change.power.opposite());
-    }
-    Some(FurtherRun { transcript, timeline })
-}
-
-fn power(word: &str) -> Option<Power> {
-    [Power::On, Power::Off].into_iter().find(|power| power.to_string() == word)
-}
-
-/// Reads the changes from the text of [`PlugTimeline::describe`], which is all that a run without a finding keeps of them.
-///
-/// That text looks like `1: on; 3: on, off at 0.250s (command)`. Only the changes by a command are read.
-fn ordered_changes(timeline: &str) -> Vec<PlugChange> {
-    let mut changes = Vec::new();
-    for (plug, states) in timeline.split("; ").filter_map(|part| part.rsplit_once(": ")) {
-        let read = |change: &str| {
-            let (state, seconds) = change.strip_suffix("s (command)")?.split_once(" at ")?;
-            let at = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
-            Some(PlugChange { at, plug: plug.to_owned(), power: power(state)?, by: ChangeCause::Command })
-        };
-        changes.extend(states.split(", ").filter_map(read));
-    }
-    changes.sort_by_key(|change| change.at);
-    changes
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_description_of_a_timeline_reads_back() {
-        let timeline = PlugTimeline::new(["1:1", "1:2", "a", "b"].map(|plug| (plug.to_owned(), Power::On)))
-            .with_change(Duration::from_millis(250), "1:2", Power::Off, ChangeCause::Command)
-            .with_change(Duration::from_millis(1500), "1:2", Power::On, ChangeCause::Command);
-        assert_eq!(ordered_changes(&timeline.describe()), timeline.changes);
-    }
+    trials
+        .filter_map(|trial| Some(FurtherRun { transcript: trial.transcript?, timeline: trial.timeline }))
+        .collect()
 }

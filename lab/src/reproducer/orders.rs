@@ -9,7 +9,7 @@ use fencelab_suites::model::timeline::{PlugChange, PlugTimeline};
 
 use super::exchanges::{Exchange, Switch};
 
-/// How far two times may differ and still be one. A timeline may be rounded to milliseconds.
+/// How far two times may differ and still be one. A stored timeline may be rounded to milliseconds.
 const TOLERANCE: Duration = Duration::from_millis(3);
 
 /// The beginnings of requests that change no plug. The metadata service of EC2 gives tokens for PUT.

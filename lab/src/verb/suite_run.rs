@@ -15,7 +15,7 @@ use std::path::Path;
 
 use fencelab_suites::{
     Action, AgentChoice, Finding, Plan, RepeatCommand, Report, ReportCell, RunForecast, RunProgress,
-    RunWatcher, Symptom, Verdict, shell_quote, watch_change,
+    RunWatcher, Symptom, UntestedPart, UntestedReason, Verdict, shell_quote, watch_change,
 };
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
@@ -186,7 +186,11 @@ fn has_failed_when_healthy(report: &Report) -> bool {
             && finding.triggers.is_empty()
             && matches!(finding.action, Action::Status | Action::Off)
     };
-    let is_untested = !report.troubles.is_empty() && !report.is_interrupted();
+    // An agent that does not suit a device, for example because of its protocol, would fail on any network.
+    let is_unsuited =
+        |part: &UntestedPart| part.reason == UntestedReason::AgentNotLoaded && part.device.is_some();
+    let is_untested =
+        !report.troubles.is_empty() && !report.is_interrupted() && !report.untested.iter().all(is_unsuited);
     report.findings().iter().any(is_failure)
         || is_untested && !report.cells.iter().any(ReportCell::is_observed)
 }

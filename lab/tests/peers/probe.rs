@@ -235,10 +235,9 @@ fn an_untrusted_certificate_is_shown_by_a_handshake_and_gets_no_password() {
     let device = ServedDevice::start(&find("vmware/vcenter-rest"), "fence_vmware_rest");
 
     let report = device.probe(&[("ssl_insecure", ""), ("ssl", "1")]);
-    assert!(
-        finding(&report, "probe-failed")["reason"].as_str().unwrap().contains("does not trust"),
-        "{report:#}"
-    );
+    let failure = finding(&report, "probe-failed");
+    assert!(failure["reason"].as_str().unwrap().contains("does not trust"), "{report:#}");
+    assert!(failure.to_string().contains("its authority is unknown"), "{report:#}");
     assert!(device.endpoint.with(|device, _| device.requests().is_empty()));
 }
 

@@ -99,3 +99,22 @@ fn an_agent_of_another_protocol_gets_no_verdict() {
 
     run.assert_prints("dell/idrac9 has only ipmi").assert_never_prints("CANNOT FENCE");
 }
+
+#[test]
+fn an_agent_of_another_protocol_is_not_advised_to_use_the_host_network() {
+    let fixture = Fixture::new();
+    fixture.write_program(
+        "fence_web",
+        r#"#!/bin/sh
+case "$* $(cat)" in *metadata*) ;; *) exit 1 ;; esac
+echo '<resource-agent name="fence_web"><parameters>
+<parameter name="ip"><content type="string"/></parameter>
+<parameter name="ipport"><content type="integer" default="443"/></parameter>
+</parameters><actions><action name="off"/><action name="status"/></actions></resource-agent>'
+"#,
+    );
+
+    let run = fixture.run("test ./fence_web dell/idrac9 --action off --cases 5");
+
+    run.assert_prints("dell/idrac9 has only ipmi").assert_never_prints("--host-network");
+}

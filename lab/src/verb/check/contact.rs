@@ -5,10 +5,10 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs, UdpSocket};
 use std::time::Duration;
 
 use fencelab_check::{ContactError, Transport};
-use fencelab_link::live::LiveWorld;
-use fencelab_link::{LinkError, LinkTarget, StreamTransport, World};
+use fencelab_link::live::checking_client;
 use fencelab_wire::tls;
 use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig};
 
 /// How long an address may take to answer.
 const CONTACT_TIME: Duration = Duration::from_secs(5);
@@ -69,18 +69,16 @@ fn read_ssh_greeting(mut stream: TcpStream) -> Result<(), ContactError> {
 /// Makes a handshake without a check of the certificate, and then one with the check of the built-in agents.
 fn check_tls(stream: TcpStream, host: &str, address: SocketAddr) -> Result<(), ContactError> {
     let name = ServerName::try_from(host.to_owned()).unwrap_or_else(|_| address.ip().into());
-    shake_hands(stream, name).map_err(|error| handshake_error(&error))?;
-
-    let target = LinkTarget::new(host, address.port());
-    match LiveWorld::quiet().stream(&target, &StreamTransport::Tls { is_checked: true }, CONTACT_TIME) {
-        Ok(_) => Ok(()),
-        Err(LinkError::Denied { why, .. }) => Err(ContactError::Certificate(certificate_defect(&why))),
-        Err(_) => Err(ContactError::Silent),
-    }
+    shake_hands(stream, tls::unverified_client(), name.clone()).map_err(|error| handshake_error(&error))?;
+    shake_hands(connect(address)?, checking_client(), name).map_err(|error| handshake_error(&error))
 }
 
-fn shake_hands(mut stream: TcpStream, name: ServerName<'static>) -> io::Result<()> {
-    let mut session = tls::connect(tls::unverified_client().map_err(io::Error::other)?, name)?;
+fn shake_hands(
+    mut stream: TcpStream,
+    config: Result<ClientConfig, rustls::Error>,
+    name: ServerName<'static>,
+) -> io::Result<()> {
+    let mut session = tls::connect(config.map_err(io::Error::other)?, name)?;
     stream.set_read_timeout(Some(CONTACT_TIME))?;
 
     let mut buffer = [0; 4096];
@@ -98,16 +96,17 @@ fn shake_hands(mut stream: TcpStream, name: ServerName<'static>) -> io::Result<(
 fn handshake_error(error: &io::Error) -> ContactError {
     match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(rustls::Error::InvalidMessage(_)) => ContactError::OtherProtocol,
+        Some(rustls::Error::InvalidCertificate(defect)) => ContactError::Certificate(describe_defect(defect)),
         _ if error.kind() == io::ErrorKind::WouldBlock => ContactError::Silent,
         _ => ContactError::Handshake(error.to_string()),
     }
 }
 
-/// Returns the reason in the parentheses of a link's message about a certificate.
-fn certificate_defect(message: &str) -> String {
-    let inner = message.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')'));
-    match inner.map_or(message, |(reason, _)| reason) {
-        "UnknownIssuer" => "the certificate is self-signed, or its authority is unknown".to_owned(),
-        reason => reason.to_owned(),
+fn describe_defect(defect: &CertificateError) -> String {
+    match defect {
+        CertificateError::UnknownIssuer => {
+            "the certificate is self-signed, or its authority is unknown".to_owned()
+        }
+        other => other.to_string(),
     }
 }

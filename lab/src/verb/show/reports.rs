@@ -197,7 +197,7 @@ fn comparison_lines(report: SavedComparison) -> Vec<String> {
                 .extend([format!("{status}: {agent} on {device}: {evidence}"), format!("  again  {replay}")]);
         }
     }
-    lines.extend(report.troubles.iter().map(|trouble| format!("trouble: {trouble}")));
+    lines.extend(report.troubles.iter().map(|trouble| format!("problem: {trouble}")));
     lines
 }
 

@@ -52,7 +52,7 @@ fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> Strin
     {
         field("wrote", line);
     }
-    field("plugs", &trial.timeline);
+    field("plugs", &trial.timeline.describe());
     for fault in &trial.idle_faults {
         field("fault", &format!("`{fault}` was never triggered in this run"));
     }

@@ -89,7 +89,10 @@ impl DeviceAgent {
             if !has_switched(&run) {
                 return Err(format!(
                     "{action} of {:?}: {}, {}: {}",
-                    run.plugs, run.said.exit, run.timeline, run.said.stderr
+                    run.plugs,
+                    run.said.exit,
+                    run.timeline.describe(),
+                    run.said.stderr
                 ));
             }
         }

@@ -1,9 +1,10 @@
 //! Finds the replayed load in a report, and says what limits its figures.
 
 use crate::bench::{FabricReport, LoadKind, MeasuredCase, TransportResults};
+use crate::load::OfferedLoad;
 
 pub(super) fn is_replayed(case: &MeasuredCase) -> bool {
-    case.load == LoadKind::Replay || case.offer.as_deref().is_some_and(|offer| offer.contains(" recorded "))
+    case.load == LoadKind::Replay || case.offer.as_deref().is_some_and(OfferedLoad::is_recorded_name)
 }
 
 /// Returns the case in which a transport has carried a recorded load.

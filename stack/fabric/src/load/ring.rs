@@ -21,6 +21,9 @@ const REPLAY_DELAY_NS: u64 = 50_000_000;
 /// The longest sleep.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
 
+/// The end of the name of a recorded load. Stored reports identify their cases by that name, so it must not change.
+const RECORDED_SUFFIX: &str = " recorded messages";
+
 /// The messages that a node offers to the ring.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -62,9 +65,14 @@ impl OfferedLoad {
             Self::Rate(rate) => format!("{rate}/s"),
             Self::Flood => "flood".to_owned(),
             Self::FloodOne => "flood-one".to_owned(),
-            Self::Schedule(messages) => format!("{} recorded messages", messages.len()),
-            Self::Transfers(transfers) => format!("{} recorded messages", transfers.len()),
+            Self::Schedule(messages) => format!("{}{RECORDED_SUFFIX}", messages.len()),
+            Self::Transfers(transfers) => format!("{}{RECORDED_SUFFIX}", transfers.len()),
         }
+    }
+
+    /// Returns whether a [name](Self::name) in a report belongs to a recorded load.
+    pub(crate) fn is_recorded_name(name: &str) -> bool {
+        name.ends_with(RECORDED_SUFFIX)
     }
 
     /// Returns the duration of the load in seconds, if it has an end.

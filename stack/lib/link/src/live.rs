@@ -31,6 +31,8 @@ use datagrams::LiveDatagrams;
 use tcp::TcpLink;
 
 pub use serial::SerialPort;
+#[cfg(feature = "tls")]
+pub use trust::checking_client;
 
 #[cfg(feature = "ssh")]
 pub use russh::keys::PrivateKey;

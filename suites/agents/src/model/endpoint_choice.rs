@@ -81,7 +81,7 @@ pub(crate) fn describe_mismatch(spec: &DeviceSpec, metadata: &AgentMetadata) -> 
 
     let protocols = Vec::from_iter(spec.faces.iter().map(|face| face.protocol())).join(" and ");
     Some(format!(
-        "it speaks {}, but {} has only {protocols}; `fencelab list devices` shows the protocol of each device",
+        "the agent speaks {}, but {} has only {protocols}; `fencelab list devices` shows the protocol of each device",
         family.name(),
         spec.id
     ))

@@ -8,6 +8,7 @@ use crate::model::case::Action;
 use crate::model::finding::AgentOutput;
 use crate::model::property::Property;
 use crate::model::run::AgentCall;
+use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::CheckResult;
 
 /// One run of an agent under a fault that the user named, whatever its result.
@@ -33,8 +34,8 @@ pub struct FaultRun {
     pub said: AgentOutput,
     /// How long it took.
     pub took: Duration,
-    /// The power of the plugs during the run, in one line.
-    pub timeline: String,
+    /// The power of the plugs during the run.
+    pub timeline: PlugTimeline,
     /// The result for each property.
     pub verdicts: Vec<(Property, CheckResult)>,
     /// The dialogue.

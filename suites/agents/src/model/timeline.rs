@@ -62,10 +62,10 @@ pub struct PlugTimeline {
     pub changes: Vec<PlugChange>,
     /// On hardware, what the timeline is based on.
     pub witnessed: Option<NodeObservation>,
-    /// In a finding, when the agent started.
+    /// When the agent started. This is set only in a report.
     #[serde(with = "seconds")]
     pub started: Duration,
-    /// In a finding, when the agent ended.
+    /// When the agent ended. This is set only in a report.
     #[serde(with = "seconds")]
     pub ended: Duration,
 }
@@ -208,6 +208,12 @@ impl PlugTimeline {
         }
         parts.join("; ")
     }
+
+    /// Returns whether a [description](Self::describe) has a change by a power command. Stored reports keep only the
+    /// description of a neighbour's timeline.
+    pub fn description_has_command(description: &str) -> bool {
+        description.contains("s (command)")
+    }
 }
 
 #[cfg(test)]
@@ -276,6 +282,17 @@ mod tests {
         assert_eq!(order(PowerCommand::Cycle, PowerCause::Control), [s(1)]);
         assert_eq!(order(PowerCommand::SoftOff, PowerCause::Request(1)), [s(5)]);
         assert_eq!(order(PowerCommand::SoftOff, PowerCause::Control), [Duration::ZERO; 0]);
+    }
+
+    #[test]
+    fn a_description_shows_whether_a_command_changed_a_plug() {
+        let has_command = |by| {
+            let timeline =
+                PlugTimeline::new([("1".to_owned(), Power::On)]).with_change(s(1), "1", Power::Off, by);
+            PlugTimeline::description_has_command(&timeline.describe())
+        };
+        assert!(has_command(ChangeCause::Command));
+        assert!(!has_command(ChangeCause::Control));
     }
 
     #[test]

@@ -160,11 +160,7 @@ impl FindingFacts<'_> {
             evidence: mask_secret(&self.breach.evidence, secret),
             replay,
             timeline: self.run.target.describe(),
-            truth: PlugTimeline {
-                started: self.run.started,
-                ended: self.run.ended,
-                ..self.run.target.clone()
-            },
+            truth: timeline_with_times(self.run),
             neighbour: (!self.run.neighbour.changes.is_empty()).then(|| self.run.neighbour.describe()),
             call: self.run.call.clone(),
             said: agent_output(self.run, self.subject),
@@ -273,10 +269,15 @@ pub(crate) fn fault_run(
         call: run.call.clone(),
         said: agent_output(run, subject),
         took: run.took(),
-        timeline: run.target.describe(),
+        timeline: timeline_with_times(run),
         verdicts: verdicts.collect(),
         transcript: transcript(&played.spec, &subject.agent, case, run),
     }
+}
+
+/// Returns the timeline of the target's plugs, with the times at which the agent started and ended.
+fn timeline_with_times(run: &AgentRun) -> PlugTimeline {
+    PlugTimeline { started: run.started, ended: run.ended, ..run.target.clone() }
 }
 
 /// Returns the agent's exit and output, with the secret masked.

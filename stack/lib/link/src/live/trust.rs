@@ -23,8 +23,11 @@ const COMMON_NAME: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
 /// The tags of `UTF8String`, `PrintableString` and `IA5String`.
 const STRING_TAGS: [u8; 3] = [0x0c, 0x13, 0x16];
 
-/// Returns the configuration of a client that checks certificates.
-pub(super) fn checking_client() -> Result<ClientConfig, Error> {
+/// Returns the configuration of a TLS client that checks certificates as the built-in agents do.
+///
+/// # Errors
+/// If this machine's trust store has no usable certificate.
+pub fn checking_client() -> Result<ClientConfig, Error> {
     let verifier = StoreVerifier::new(rustls_native_certs::load_native_certs().certs)?;
     let builder =
         ClientConfig::builder_with_provider(tls::provider()).with_safe_default_protocol_versions()?;

@@ -24,6 +24,14 @@ pub struct ParseError {
     pub problem: ParseProblem,
 }
 
+impl ParseError {
+    /// Returns the offset from an error that a transcript has stored as text.
+    #[must_use]
+    pub fn stored_offset(text: &str) -> Option<usize> {
+        text.strip_prefix("byte ")?.split_once(':')?.0.parse().ok()
+    }
+}
+
 /// The kind of an encoding error.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ParseProblem {
@@ -366,6 +374,13 @@ mod tests {
         assert_eq!(object_id(&[0x2b, 0x86]), None, "cut in the middle of an arc");
         assert_eq!(object_id(&[1; 127]).map(|oid| oid.as_arcs().len()), Some(128));
         assert_eq!(object_id(&[1; 128]), None);
+    }
+
+    #[test]
+    fn the_offset_can_be_read_from_a_stored_error() {
+        let error = ParseError { at: 12, what: "the community", problem: ParseProblem::LongTag };
+        assert_eq!(ParseError::stored_offset(&error.to_string()), Some(12));
+        assert_eq!(ParseError::stored_offset("idle"), None);
     }
 
     #[test]
