@@ -5,8 +5,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fencelab_devices::protocol::redfish::described::RESETS;
 use fencelab_devices::replay::Timeline;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, PowerCommand, ReplayFace};
+use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{EventKind, Side, Transcript};
 use fencelab_wire::snmp::PduKind;
 
@@ -73,18 +75,20 @@ impl PowerTraffic {
         self.commands.first().filter(|_| self.names_plugs).map(|(_, plug)| plug.as_str())
     }
 
-    /// Returns whether the client of the recording has read `goal` after its first power command.
+    /// Returns whether the client of the recording has read `goal` after its first power command. If no standard says
+    /// which answers have the state, `others` do. They are further recordings of the same plug.
     #[must_use]
-    pub fn has_waited_for(&self, goal: Power, transcript: &Transcript) -> bool {
+    pub fn has_waited_for(&self, goal: Power, transcript: &Transcript, others: &[Arc<Transcript>]) -> bool {
         match &self.readings {
             // A client that takes `PoweringOff` for the end has meant to wait, too.
             Some(readings) => readings.iter().any(|power| *power != Some(goal.opposite())),
-            None => timeline(transcript).is_some_and(|timeline| timeline.shows_after_command(goal)),
+            None => timeline(transcript, others).is_some_and(|timeline| timeline.shows_after_command(goal)),
         }
     }
 
     fn of_ipmi(transcript: &Transcript) -> Self {
-        let commands = timeline(transcript).map(|timeline| timeline.standard_commands()).unwrap_or_default();
+        let commands =
+            timeline(transcript, &[]).map(|timeline| timeline.standard_commands()).unwrap_or_default();
         Self { commands, ..Self::default() }
     }
 
@@ -155,15 +159,17 @@ impl PowerTraffic {
 }
 
 /// Writes the action and the plug into the marks of a recorded command, where they are missing. Returns whether a mark
-/// has changed. What the user or the command line of an agent has said stays.
+/// has changed. An action that the user or the command line has named stays.
 pub fn complete_marks(transcript: &mut Transcript, known: KnownDevices<'_>) -> bool {
     let actions = transcript.actions();
     let [action] = actions.as_slice() else { return false };
-    if action.name().is_some_and(|name| name != UNSPECIFIC_ACTION) {
+    let call = CallTemplate::from_header(&transcript.header).filter(names_reset_type);
+    let old_name = action.name().map(str::to_owned);
+    if call.is_none() && old_name.as_ref().is_some_and(|name| name != UNSPECIFIC_ACTION) {
         return false;
     }
     let traffic = PowerTraffic::read(transcript, known);
-    let Some(name) = traffic.action() else { return false };
+    let Some(name) = traffic.action().filter(|name| Some(*name) != old_name.as_deref()) else { return false };
 
     let plug = action.plug().or(traffic.plug()).map(str::to_owned);
     let places =
@@ -174,11 +180,24 @@ pub fn complete_marks(transcript: &mut Transcript, known: KnownDevices<'_>) -> b
             mark.plug.clone_from(&plug);
         }
     }
+    // A replay must still call the program with its own word.
+    if let (Some(mut call), Some(word)) = (call, old_name) {
+        let word = call.actions.remove(&word).unwrap_or(word);
+        call.actions.insert(name.to_owned(), word);
+        call.write_to(&mut transcript.header);
+    }
     true
 }
 
-fn timeline(transcript: &Transcript) -> Option<Timeline> {
-    Some(ReplayFace::new(transcript.clone(), &[])?.timeline())
+/// Returns whether a call is like `reset ForceOff`. Redfish calls every power command a reset, so the word before the
+/// type does not say what happens.
+fn names_reset_type(call: &CallTemplate) -> bool {
+    let mut from_action = call.options.iter().skip_while(|option| option.value != "{action}");
+    from_action.any(|option| RESETS.iter().any(|reset| reset.name == option.value))
+}
+
+fn timeline(transcript: &Transcript, others: &[Arc<Transcript>]) -> Option<Timeline> {
+    Some(ReplayFace::new(transcript.clone(), others)?.timeline())
 }
 
 /// Returns what a tag of RIBCL does. A button toggles, so its effect depends on the power `before` it.

@@ -169,6 +169,13 @@ impl Timeline {
     /// read of the same target counts.
     #[must_use]
     pub fn shows_after_command(&self, power: Power) -> bool {
+        // Other recordings of the plug show which answers follow the power, even if these are only `0` and `1`.
+        let own_rows = self.power.rows.iter().take(self.requests.len());
+        let mut from_command = own_rows.skip_while(|row| row.command.is_none());
+        if from_command.any(|row| row.command.is_none() && row.reports == Some(power)) {
+            return true;
+        }
+
         let mut requests = self.requests.iter().skip_while(|request| request.purpose != Purpose::Command);
         let Some(command) = requests.next() else { return false };
         // A request whose words say nothing is a read if its answer names that state.

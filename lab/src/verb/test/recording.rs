@@ -75,7 +75,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
 
     let command_args = CommandArgs::sealed(words, credentials.as_deref(), allow_socket);
     let chosen = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
-    let goal = RecordedGoal::read(&chosen.recording, path)?;
+    let goal = RecordedGoal::read(&chosen.recording, &chosen.all, path)?;
     let mut devices = RecordedDevices::new(
         &folder,
         &chosen.recording,
@@ -132,7 +132,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
 }
 
 impl RecordedGoal {
-    fn read(recording: &NamedTranscript, path: &str) -> Result<Self, VerbError> {
+    fn read(recording: &NamedTranscript, all: &[NamedTranscript], path: &str) -> Result<Self, VerbError> {
         let NamedTranscript { name, transcript } = recording;
         let marked = transcript.actions().first().map(|action| (action.kind(), action.exit()));
         let (action, goal) = match marked {
@@ -155,12 +155,21 @@ impl RecordedGoal {
         }
 
         let traffic = PowerTraffic::read(transcript, &wire_marks::known_devices);
-        let has_waited = traffic.has_waited_for(goal, transcript);
+        let plug = transcript.actions().first().and_then(|action| action.plug()).map(str::to_owned);
+        let is_of_same_plug = |other: &&NamedTranscript| {
+            let is_alike = other.transcript.header.link.protocol == transcript.header.link.protocol;
+            other.name != *name
+                && is_alike
+                && other.transcript.actions().iter().all(|it| it.plug() == plug.as_deref())
+        };
+        let others = Vec::from_iter(
+            all.iter().filter(is_of_same_plug).map(|other| Arc::new(other.transcript.clone())),
+        );
+        let has_waited = traffic.has_waited_for(goal, transcript, &others);
         let promise = if has_waited { CommandPromise::NewState } else { CommandPromise::Accepted };
         let start = goal.opposite();
         let has_ignored_old_state =
-            !has_waited && action != Action::Reboot && traffic.has_waited_for(start, transcript);
-        let plug = transcript.actions().first().and_then(|action| action.plug()).map(str::to_owned);
+            !has_waited && action != Action::Reboot && traffic.has_waited_for(start, transcript, &others);
         Ok(Self { action, start, plug, promise, has_ignored_old_state, traffic })
     }
 

@@ -183,6 +183,54 @@ fn an_older_recording_is_marked_when_it_is_read() {
     test(&fixture, "--fault ''", "./script").assert_success();
 }
 
+/// Returns the recording of a script that sets a relay to `digit`, and reads the relay afterwards.
+fn relay_recording(action: &str, digit: char) -> String {
+    let mark = format!(r#""action":"{action}","plug":"3""#);
+    let lines = [
+        r#"{"transcript":"1.0","device":{"vendor":"Acme","model":"Relay"},"link":{"protocol":"raw","transport":"tcp"}}"#,
+        &format!(r#"{{"t":0,"s":0,"mark":"begin",{mark}}}"#),
+        r#"{"t":0,"s":1,"open":{}}"#,
+        &format!(r#"{{"t":0,"s":1,"from":"agent","text":"r3={digit}\n"}}"#),
+        r#"{"t":0,"s":1,"from":"device","text":"ok\n"}"#,
+        r#"{"t":0,"s":1,"from":"agent","text":"r3\n"}"#,
+        &format!(r#"{{"t":0,"s":1,"from":"device","text":"{digit}\n"}}"#),
+        &format!(r#"{{"t":0.1,"s":0,"mark":"end",{mark},"exit":0}}"#),
+    ];
+    lines.join("\n") + "\n"
+}
+
+#[test]
+fn a_wait_is_recognised_although_the_state_is_only_a_digit() {
+    let fixture = Fixture::new();
+    fixture.write("all/off.jsonl", relay_recording("off", '0'));
+    fixture.write("all/on.jsonl", relay_recording("on", '1'));
+    let script = "#!/bin/bash\nexec 3<>/dev/tcp/$1/$2\nask() { echo \"$1\" >&3; read -rt 9 answer <&3; }\n\
+                  ask r3=0; ask r3; [ \"$answer\" = 0 ]\n";
+    fixture.write_program("script", script);
+    let test = "fencelab test all --action off --fault not-done -- ./script {host} {port}";
+
+    shell(&fixture, test).assert_success().assert_prints("waits for the state \"off\"");
+    fixture.edit("script", "= 0 ]", "= 0 ]; true");
+    shell(&fixture, test).assert_exit(Exit::Findings).assert_prints("still runs");
+}
+
+#[test]
+fn a_reset_of_redfish_is_marked_by_its_type() {
+    let scripts = Fixture::new();
+    scripts.write_program(
+        "bmc",
+        &format!(
+            "#!/bin/sh\n[ \"$1\" = reset ] && curl -fsSk -u admin:{PASSWORD} --json \"{{\\\"ResetType\\\": \\\"$2\\\"}}\" \
+             https://192.0.2.5/redfish/v1/Systems/1/Actions/ComputerSystem.Reset\n"
+        ),
+    );
+    let command = format!("{} reset ForceOff", scripts.path_text("bmc"));
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
+
+    test(&fixture, "--fault ''", &command).assert_success().assert_prints("switches the server off");
+    assert!(fixture.read("off.jsonl").contains(r#""actions":{"off":"reset"}"#));
+}
+
 #[test]
 fn a_device_without_a_standard_needs_a_second_recording() {
     let fixture = Fixture::new();
