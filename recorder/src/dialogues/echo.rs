@@ -285,7 +285,9 @@ impl EchoDetector {
             append(&mut typed, part);
             // A key such as Tab or an arrow makes the device show something else.
             let is_edited = typed.iter().any(|byte| matches!(byte, b'\t' | 0x1b));
-            line.text = if is_edited { String::new() } else { visible_text(&typed) };
+            // Nobody types a binary frame, and its answer may repeat a part of it by chance. telnet sends one NUL after a return.
+            let is_frame = !self.device_echoes_input && typed.iter().skip(1).any(|byte| *byte == 0);
+            line.text = if is_edited || is_frame { String::new() } else { visible_text(&typed) };
             keep_end(&mut line.text);
             if !matches!(part.last(), Some(b'\r' | b'\n')) {
                 self.typing = Some((line, typed));
@@ -457,6 +459,18 @@ mod tests {
             mark_secrets(false, &[(Agent, request), (Device, answer), (Agent, request), (Device, answer)]);
 
         assert_eq!(text, [request, answer].concat().repeat(2));
+    }
+
+    #[test]
+    fn a_binary_frame_that_its_answer_repeats_is_no_echo() {
+        let chunks = [
+            (Agent, "\0\0\0\x1cfind\0\0node2\0\0\0\n"),
+            (Device, "\0\0\0\x1cfind\0\x01node2\0\0\0\n"),
+            (Agent, "\0\0\0\x1cstop\0\0node2\0\0\0\n"),
+            (Device, "\0\0\0\x08done\n"),
+        ];
+
+        assert_eq!(mark_secrets(false, &chunks), String::from_iter(chunks.map(|(_, bytes)| bytes)));
     }
 
     #[test]

@@ -321,7 +321,7 @@ impl ConsolePlayer {
                 return replies;
             }
             // A frame has no end of its own, so each of its lengths may be that of a recorded one.
-            if (ends_line || self.script.has_frames() && self.is_as_long_as_frame(client))
+            if (ends_line || self.script.has_frames() && self.has_whole_frame(client))
                 && let Some(replies) = self.borrow_answer(now, client, context)
             {
                 return replies;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
+use super::script::{RecordedKeystroke, ReplayKey};
 use super::{ConsoleClient, ConsolePlayer};
 use crate::face::{FaceContext, FaceReply, LoggedAnswer};
 use crate::replay::likeness::with_sent_words;
@@ -11,10 +12,11 @@ use crate::replay::playback::PlayedRequest;
 use crate::replay::request::Purpose;
 
 impl ConsolePlayer {
-    /// Returns whether a client that is called for another plug has sent as many bytes as a recorded frame has.
-    pub(super) fn is_as_long_as_frame(&self, client: &ConsoleClient) -> bool {
-        let mut lengths = self.steps.iter().map(|step| step.strokes.len());
-        self.playback.takes_other_plug() && lengths.any(|length| length == client.input.len())
+    /// Returns whether a client that is called for another plug has sent a whole frame.
+    pub(super) fn has_whole_frame(&self, client: &ConsoleClient) -> bool {
+        let frames =
+            self.steps.iter().map(|step| &self.script.sessions[step.session].strokes[step.strokes.clone()]);
+        self.playback.takes_other_plug() && is_whole_frame(&client.input, frames)
     }
 
     /// Returns the answer of the most similar line, and lets the client go on from there.
@@ -106,6 +108,37 @@ impl ConsolePlayer {
                 ids.echo(&with_sent_words(answer, recorded, with_recorded_ids))
             }
             _ => with_sent_words(answer, recorded, typed),
+        }
+    }
+}
+
+/// Returns whether the recorded frame that begins most like `input` is exactly as long. Otherwise more bytes may follow.
+fn is_whole_frame<'a>(input: &[u8], frames: impl Iterator<Item = &'a [RecordedKeystroke]>) -> bool {
+    let differences = |frame: &[RecordedKeystroke]| {
+        let differs = |(stroke, sent): &(&RecordedKeystroke, &u8)| matches!(stroke.key, ReplayKey::Byte(byte) if byte != **sent);
+        frame.iter().zip(input).filter(differs).count()
+    };
+    let long_enough = frames.filter(|frame| frame.len() >= input.len());
+    long_enough
+        .min_by_key(|frame| (differences(frame), frame.len()))
+        .is_some_and(|frame| frame.len() == input.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_does_not_end_where_a_shorter_query_would() {
+        let stroke = |byte| RecordedKeystroke { line: 1, at: Duration::ZERO, key: ReplayKey::Byte(byte) };
+        let frames = ["get 3", "set 3 off"].map(|frame| Vec::from_iter(frame.bytes().map(stroke)));
+
+        for (input, is_whole) in [("get 4", true), ("set 4", false), ("set 4 off", true), ("get", false)] {
+            assert_eq!(
+                is_whole_frame(input.as_bytes(), frames.iter().map(Vec::as_slice)),
+                is_whole,
+                "{input}"
+            );
         }
     }
 }
