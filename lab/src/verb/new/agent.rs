@@ -34,6 +34,8 @@ pub(super) struct RealAgent {
     pub(super) metadata: Option<AgentMetadata>,
     pub(super) call: CallTemplate,
     pub(super) login: Login,
+    /// The plugs that may be switched. It is empty for a device whose agent takes no plug.
+    pub(super) plugs: Vec<String>,
     pub(super) host: String,
     /// The port of the device, if `--device` or an option names it.
     pub(super) port: Option<u16>,
@@ -70,6 +72,7 @@ impl RealAgent {
             metadata,
             call,
             login: Login::default(),
+            plugs: args.plug.clone(),
             host,
             port,
             may_lack_plugs: false,
@@ -178,8 +181,12 @@ impl RealAgent {
             .iter()
             .filter(is_own)
             .find(|option| option.value == "{plug}" && is_named_like_plug(option))?;
+        self.only_node()
+    }
 
-        let mut nodes = self.call.options.iter().filter(|option| holds_nodes(option));
+    /// Returns the node of a plugin that is set up for just one, as `external/ipmi` is by `hostname=node1`.
+    fn only_node(&self) -> Option<&str> {
+        let mut nodes = self.call.options.iter().filter(|option| self.is_plugin && holds_nodes(option));
         let node = &nodes.next()?.value;
         (!node.contains(NODE_SEPARATORS) && nodes.all(|other| other.value == *node)).then_some(node)
     }
@@ -277,7 +284,13 @@ impl RealAgent {
     }
 
     fn mark_plug(&mut self, args: &NewArgs) -> Result<(), VerbError> {
-        let plugs = &args.plug;
+        // A plugin that takes a list of nodes is for a device with several plugs, which the user must choose from.
+        let has_choice =
+            self.call.options.iter().any(|it| is_named_like_plug(it) || it.key().ends_with("list"));
+        if self.plugs.is_empty() && !has_choice {
+            self.plugs.extend(self.only_node().map(str::to_owned));
+        }
+        let plugs = &self.plugs.clone();
         let standard = self.plug_option();
         self.mark_plug_options(plugs)?;
 
@@ -395,7 +408,7 @@ fn is_named_like_plug(option: &CallOption) -> bool {
     PLUG_OPTIONS.contains(&option.key().as_str())
 }
 
-fn holds_nodes(option: &CallOption) -> bool {
+pub(super) fn holds_nodes(option: &CallOption) -> bool {
     option.is_fixed()
         && !["", "AUTO"].contains(&option.value.as_str())
         && plugin::NODE_PARAMETERS.split(' ').any(|name| name.eq_ignore_ascii_case(&option.key()))

@@ -4,6 +4,7 @@ use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_transcript::call::{CallOption, CallTemplate, SecretFile, fill};
 use fencelab_transcript::scan::{SecretScan, given};
 
+use super::agent::holds_nodes;
 use super::args::NewArgs;
 use super::questions::Questions;
 use super::scripts;
@@ -162,6 +163,7 @@ fn ask_for_password(
 
 fn could_be_password(option: &CallOption) -> bool {
     option.is_fixed()
+        && !holds_nodes(option)
         && !option.is_named("file ip ipaddr ipport method nodename path pythonpath timeout version wait")
         && !option.value.starts_with(['-', '/', '.'])
         && option.value.parse::<u8>().is_err()

@@ -107,12 +107,15 @@ impl RecordingPlan {
 
         let reads = [Action::List, Action::ListStatus, Action::Monitor].into_iter();
         let mut rounds = Vec::from_iter(reads.filter(|action| agent.has(*action)).map(Round::Read));
-        if agent.has(Action::Status) && !args.plug.is_empty() && args.missing_plug.as_deref() != Some("none")
+        if agent.has(Action::Status)
+            && !agent.plugs.is_empty()
+            && args.missing_plug.as_deref() != Some("none")
         {
             rounds.push(Round::MissingPlug);
         }
         let mut plan = Self { plugs: Vec::new(), rounds, state: args.state };
-        for plug in args.plug.iter().map(String::as_str).chain(args.plug.is_empty().then_some(ONLY_PLUG)) {
+        for plug in agent.plugs.iter().map(String::as_str).chain(agent.plugs.is_empty().then_some(ONLY_PLUG))
+        {
             plan.add_plug(plug);
         }
         if let Some((plug, power)) =

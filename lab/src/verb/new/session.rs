@@ -156,6 +156,10 @@ fn find_route(
     let mut words = format!(
         "{what}, so nothing was switched:{quotation}\nCheck its options, or name the protocol with --link."
     );
+    if !has_answer && routes.iter().all(|route| route.link == LinkName::Raw) {
+        words += " fencelab records UDP only for IPMI and SNMP. If the agent runs a client for another UDP protocol, record \
+                  that program with `--link command --device PROGRAM`.";
+    }
     if !has_answer && recorder.agent.call.has_arguments() {
         words += " If the agent reads only standard input, give its options there, as lines of NAME=VALUE.";
     }

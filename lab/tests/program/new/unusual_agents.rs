@@ -20,6 +20,18 @@ fn a_plugin_that_is_set_up_for_another_node_is_refused() {
 }
 
 #[test]
+fn a_plugin_for_one_node_needs_no_plug_and_its_node_is_no_password() {
+    let site = Site::new();
+    site.fixture.write_program("fence_web", MUTE_PLUGIN);
+
+    let run = site.run_agent("--link http --state on", "<<END\nhostname=node1\nEND");
+
+    run.assert_exit(Exit::Refused).assert_prints("SWITCH plug node1 off and on");
+    site.run_agent("--link http --state on --yes", "<<END\nhostlist=node1\nEND")
+        .assert_never_prints("SWITCH plug node1");
+}
+
+#[test]
 fn the_status_of_a_plugin_is_never_taken_for_a_state() {
     let site = Site::new();
     site.fixture.write_program("fence_web", MUTE_PLUGIN);

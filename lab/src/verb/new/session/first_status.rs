@@ -64,7 +64,9 @@ pub(super) fn check_readable(recording: &Transcript, has_password: bool) -> Resu
     } else if let Some(warning) = unechoed_warning(&recording.events)
         && most_masked_lines(recording) > usize::from(has_password)
     {
-        warning
+        format!(
+            "{warning}. If the agent runs a client program, record that with `--link command --device PROGRAM`"
+        )
     } else {
         return Ok(());
     };
