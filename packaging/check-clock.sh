@@ -12,8 +12,8 @@ check() {
   output=$("$fencelab" test "$agent" apc/rpdu-cli --suite properties --action off --power on --verbose "$@" 2>&1) || status=$?
   # The summary may be wrapped.
   case $status:$(tr -s '\n ' ' ' <<<"$output") in
-    *'run in real time'*) ;;
-    0:*'run in virtual time'*) return ;;
+    *'ran in real time'*) ;;
+    0:*'ran in virtual time'*) return ;;
   esac
 
   echo "$output" >&2

@@ -8,6 +8,7 @@ use fencelab_wire::describe::{PROTOCOLS, describe};
 use serde_json::Value;
 
 use crate::terminal::harmless;
+use crate::wording::{counted, named_plug};
 
 /// A readable description of one event.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -153,7 +154,7 @@ fn mark(mark: &ActionMark, before: &Map) -> String {
         }
     };
     part(" ", mark.action.clone());
-    part(" plug ", mark.plug.clone());
+    part(" ", mark.plug.as_deref().map(named_plug));
     part("; state before: ", (!mark.before.is_empty()).then(|| states(mark, &mark.before, &mark.before)));
     part(", exit ", mark.exit.map(|exit| exit.to_string()));
     part("; state after: ", (!mark.after.is_empty()).then(|| states(mark, &mark.after, before)));
@@ -163,14 +164,23 @@ fn mark(mark: &ActionMark, before: &Map) -> String {
 /// Describes the states of plugs. If there are many, it lists only those that matter.
 fn states(mark: &ActionMark, states: &Map, before: &Map) -> String {
     if states.len() <= MAX_LISTED_PLUGS {
-        return fields(states);
+        return plug_states(states);
     }
     let asked =
         |name: &str| mark.plug.as_deref().is_some_and(|plugs| plugs.split(',').any(|plug| plug == name));
     let mut shown = states.clone();
     shown.retain(|name, state| asked(name) || before.get(name) != Some(state));
-    let rest = format!("{} others", states.len() - shown.len());
-    if shown.is_empty() { rest } else { format!("{}, {rest}", fields(&shown)) }
+    let unlisted = states.len() - shown.len();
+    if shown.is_empty() {
+        return format!("{} not shown", counted(unlisted, "plug"));
+    }
+    format!("{}, {} not shown", plug_states(&shown), counted(unlisted, "other plug"))
+}
+
+/// Lists plugs with their states, as in `plug 3 on, plug 4 off`.
+fn plug_states(states: &Map) -> String {
+    let described = states.iter().map(|(plug, state)| field(&named_plug(plug), state));
+    described.collect::<Vec<_>>().join(", ")
 }
 
 /// Lists the keys of a map with their values, and leaves out empty texts.
@@ -182,7 +192,7 @@ fn fields(map: &Map) -> String {
 fn field(key: &str, value: &Value) -> String {
     match value {
         Value::Object(states) if key == fencelab_devices::spec::claims::REPORTED_KEY => {
-            format!("reports {}", fields(states))
+            format!("reports {}", plug_states(states))
         }
         Value::String(text) => format!("{key} {text}"),
         _ => format!("{key} {value}"),
@@ -255,7 +265,10 @@ mod tests {
             TranscriptEvent::mark(Duration::ZERO, 0, begin),
             TranscriptEvent::mark(Duration::ZERO, 0, end),
         ]);
-        assert_eq!(dialogue[0].text, "begin off plug 3; state before: 3 on, 999 others");
-        assert_eq!(dialogue[1].text, "end off plug 3, exit 0; state after: 3 on, 4 off, 998 others");
+        assert_eq!(dialogue[0].text, "begin off plug 3; state before: plug 3 on, 999 other plugs not shown");
+        assert_eq!(
+            dialogue[1].text,
+            "end off plug 3, exit 0; state after: plug 3 on, plug 4 off, 998 other plugs not shown"
+        );
     }
 }

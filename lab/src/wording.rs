@@ -15,6 +15,11 @@ pub(crate) fn counted_cases(cases: u64) -> String {
     counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
 }
 
+/// Returns `plug 3`, or `plug "system"` for a name that could be misread as a word of the sentence.
+pub(crate) fn named_plug(plug: &str) -> String {
+    if plug.chars().all(char::is_alphabetic) { format!("plug \"{plug}\"") } else { format!("plug {plug}") }
+}
+
 /// Returns a text with a capital first letter.
 pub(crate) fn capitalise(text: &str) -> String {
     let mut letters = text.chars();

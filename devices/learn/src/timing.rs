@@ -45,7 +45,7 @@ pub(crate) fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
         (Some((after, _)), None) => (
             Certainty::Unknown,
             format!(
-                "{what} takes longer than {}, but the state was not read again after that",
+                "the recordings do not show how long {what} takes, because the last status query, {} after the command, still showed the old state",
                 format_seconds(*after)
             ),
         ),

@@ -59,7 +59,7 @@ pub(crate) fn describe_set(report: &Report) -> Option<String> {
     let is_estimate = parts.contains(&SetPart::Silences) || parts.contains(&SetPart::FollowUps);
     let parts = Vec::from_iter(parts.into_iter().map(|part| part.name())).join(", ");
     let mut text = format!(
-        "The run is not complete: {}{} did not run ({parts})",
+        "The run is not complete: {}{} did not run (kinds of case: {parts})",
         if is_estimate { "about " } else { "" },
         cases(planned.saturating_sub(played))
     );
@@ -82,13 +82,13 @@ pub(crate) fn describe_clock(report: &Report) -> Option<String> {
     report.coverage.iter().for_each(|coverage| counts.add(&coverage.clock));
     let mut parts = Vec::new();
     if counts.virtual_time > 0 {
-        parts.push(format!("{} run in virtual time", counts.virtual_time));
+        parts.push(format!("{} ran in virtual time", counts.virtual_time));
     }
     if counts.derived > 0 {
-        parts.push(format!("{} derived from those runs", counts.derived));
+        parts.push(format!("the results of {} were derived from those runs", counts.derived));
     }
     parts.extend(
-        counts.real_time.iter().map(|(why, count)| format!("{count} run in real time, because {why}")),
+        counts.real_time.iter().map(|(why, count)| format!("{count} ran in real time, because {why}")),
     );
     let tested = match report.subject_kind() {
         SubjectKind::Agent => "external agents",

@@ -58,13 +58,12 @@ const TELNET: LinkFacts = LinkFacts {
     open: |file| Ok(link::console::telnet(&console::read_logins(file)?)),
     without_login: None,
     has_one_plug: false,
-    unit: "turns",
+    unit: "messages",
     if_silent: "check its address, and that its console is enabled on this port",
 };
 
 const HTTP: LinkFacts = LinkFacts {
     open: |file| Ok(link::web::link(&link::web::HTTP, &console::read_logins(file)?)),
-    unit: "messages",
     if_silent: "check its address, and that its web server is enabled on this port",
     ..TELNET
 };

@@ -136,8 +136,8 @@ fn deception(verdict: &SafetyVerdict) -> Option<String> {
     let names = Vec::from_iter(verdict.deceived_by.iter().map(String::as_str)).join(", ");
     (!names.is_empty()).then(|| {
         format!(
-            "The verdict ignores cases in which the device itself falsely reported \"off\" (faults: \
-                 {names})."
+            "The verdict ignores cases in which the device itself falsely reported \"off\" (injected faults: \
+             {names})."
         )
     })
 }

@@ -220,7 +220,7 @@ pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
         words.push(format!("{impostor} answers in place of the device"));
     }
     if finding.mode == OptionMode::Argv {
-        words.push(String::from("options as arguments"));
+        words.push(String::from("options passed as arguments"));
     }
     if finding.service {
         words.push(String::from("called the way pacemaker-fenced calls it"));

@@ -90,7 +90,7 @@ fn highlight_exit_code(words: &str) -> Option<AnswerHighlight> {
     const EXIT: &str = "exit ";
     let start = words.find(EXIT)?;
     let code_start = start + EXIT.len();
-    let end = words[code_start..].find(' ').map_or(words.len(), |length| code_start + length);
+    let end = words[code_start..].find([' ', ';']).map_or(words.len(), |length| code_start + length);
     Some(AnswerHighlight { words: start..end, bytes: None })
 }
 

@@ -8,6 +8,7 @@ use fencelab_suites::model::timeline::ChangeCause;
 use fencelab_suites::{Finding, SubjectKind};
 
 use super::marked_dialogue::is_untrue;
+use crate::wording::named_plug;
 
 /// Compares two names in natural order, in which numbers count as numbers: 1, 2, 10.
 pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
@@ -126,7 +127,7 @@ pub(super) fn requested(finding: &Finding) -> String {
 /// Returns what a text calls a plug. The user of a command that switches a BMC has never named one.
 pub(super) fn name(finding: &Finding, plug: &str) -> String {
     let is_server = finding.subject_kind() == SubjectKind::Command && finding.truth.initial.len() == 1;
-    if is_server { "the server".to_owned() } else { format!("plug {plug}") }
+    if is_server { "the server".to_owned() } else { named_plug(plug) }
 }
 
 #[cfg(test)]

@@ -289,7 +289,7 @@ mod tests {
         let mut run = complete_run();
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
-        assert!(shown(&run, false).replace('\n', " ").contains("reported \"off\" (faults: stale)."));
+        assert!(shown(&run, false).replace('\n', " ").contains("reported \"off\" (injected faults: stale)."));
     }
 
     #[test]
@@ -412,7 +412,7 @@ mod tests {
         let unwrapped = text.replace('\n', " ");
         assert!(
             unwrapped
-                .contains("384 cases did not run (faults); at this speed, a complete run takes about 5 min"),
+                .contains("384 cases did not run (kinds of case: faults); at this speed, a complete run takes about 5 min"),
             "{text}"
         );
         assert!(text.contains("\nno findings. "), "{text}");

@@ -182,7 +182,7 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
         .args(LONG_TIMEOUTS);
     let ran = run(&mut record);
     assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
-    assert!(all_output(&ran).contains(" turns to the device, "), "{}", all_output(&ran));
+    assert!(all_output(&ran).contains(" messages and the device sent "), "{}", all_output(&ran));
     assert_eq!(serving.end(Signal::SIGINT), Some(0));
     let text = std::fs::read_to_string(&file).unwrap();
     assert!(!text.contains("s3cr3t-Zebra") && text.contains(r#""text":"********\r"#), "{text}");

@@ -56,7 +56,7 @@ fn a_case_is_repeated_in_real_time_if_the_clock_gives_up_as_the_agent_ends() {
     let words = "test ./fence_mine apc/rpdu-cli --suite conformance --action off";
     let output = Command::new(FENCELAB).args(words.split(' ')).current_dir(&folder).output().unwrap();
 
-    let reason = "run in real time, because `true` sets a timer";
+    let reason = "ran in real time, because `true` sets a timer";
     assert!(output.status.success(), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stdout).replace('\n', " ").contains(reason), "{output:?}");
 }

@@ -246,7 +246,10 @@ impl Display for Statistics {
         }
         let MessageTotals { count, bytes, per_second } = self.messages;
         if count > 0 {
-            writeln!(f, "messages: {count} of {bytes} bytes, {per_second:.1} a second")?;
+            writeln!(
+                f,
+                "messages: {count}, with {bytes} bytes in total; {per_second:.1} messages per second"
+            )?;
         }
         if self.kinds.keys().any(|kind| kind.starts_with("totem ")) {
             let messages = self.retransmitted;
@@ -254,7 +257,7 @@ impl Display for Statistics {
             let asked = self.asked_again;
             writeln!(
                 f,
-                "sent again: {messages} messages, {tokens} tokens; missed messages in tokens: {asked}"
+                "sent again: {messages} messages, {tokens} tokens; retransmission requests: {asked}"
             )?;
             if self.copies > 0 {
                 writeln!(

@@ -82,7 +82,8 @@ impl FoundOrders {
                     format!(
                         "the recordings do not show whether `{order}` takes effect without \
                          the `{request}` that follows it; the draft assumes that it does. \
-                         Record a status query between the two"
+                         To confirm that, record a `status` call that sends the second request, or a \
+                         session that reads the state before the second request"
                     )
                 }
                 None if step.is_query => {

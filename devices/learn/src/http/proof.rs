@@ -168,14 +168,12 @@ pub(super) fn prove(
     let page_parts: usize = recordings.iter().map(|marked| marked.page_parts).sum();
     for (count, what) in [
         (left_out, "with a wrong login or without a complete answer"),
-        (
-            recordings.iter().map(|marked| marked.refused).sum(),
-            "that belong to a refused login or a missing plug",
-        ),
+        (recordings.iter().map(|marked| marked.refused).sum(), "with a refused login or for a missing plug"),
         (page_parts, "for images, styles, large scripts and cached pages"),
     ] {
         if count > 0 {
-            proof.excluded.push(format!("{count} requests {what}"));
+            let noun = if count == 1 { "request" } else { "requests" };
+            proof.excluded.push(format!("{count} {noun} {what}"));
         }
     }
     Ok(proof)

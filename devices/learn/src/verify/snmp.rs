@@ -404,7 +404,7 @@ impl SnmpVerifier<'_> {
             ),
             (false, true) => Some("the recording has no object that shows an outlet as on or off"),
             (false, false) => Some(
-                "the recording has none of the objects that show and switch the device's outlets; \
+                "the recording has no OID for the state or the control of an outlet; \
                  either the walk is incomplete, or the unit is a metering-only model",
             ),
         };

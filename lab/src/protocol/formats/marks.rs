@@ -12,6 +12,7 @@ use fencelab_transcript::scan::SecretScan;
 use super::{ImportSourceArgs, ImportedTranscript, LoadedTranscript};
 use crate::exit::{ExitKind, VerbError};
 use crate::terminal::print_notice;
+use crate::wording::counted;
 use crate::{input, output};
 
 // These options of `import` say what was done in the recording.
@@ -100,7 +101,9 @@ impl MarkArgs {
         }
         if !self.state.is_empty() && self.state.len() != statuses {
             return Err(format!(
-                "--state needs one state for each `status` in --action, which has {statuses} of them"
+                "--state gives the result of each `status` action, but it has {} and --action has {}",
+                counted(self.state.len(), "value"),
+                counted(statuses, "`status` action")
             ));
         }
 

@@ -156,8 +156,7 @@ pub(super) fn report(
         (None, _) => String::new(),
     };
     eprintln!(
-        "fencelab: {name}: {} events, {} {} to the device, {} from it{marked}",
-        summary.events,
+        "fencelab: {name}: the client sent {} {} and the device sent {}{marked}",
         summary.to_device,
         if summary.to_device == 1 { link.facts().unit.trim_end_matches('s') } else { link.facts().unit },
         summary.from_device

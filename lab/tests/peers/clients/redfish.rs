@@ -76,7 +76,7 @@ fn a_test_tells_that_it_asks_the_wrong_system() {
     };
     let ran = test(&[]);
     assert!(
-        ran.code == Some(1) && ran.stdout.contains("true state   plug system was on all the time"),
+        ran.code == Some(1) && ran.stdout.contains("true state   plug \"system\" was on all the time"),
         "{ran:?}"
     );
     let ran = test(&["--option", "systems_uri=/redfish/v1/Systems/system"]);

@@ -54,7 +54,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         Err(flaw) => CheckResult::broken(
             Property::EveryAction,
             breach_class(case.action, &run.exit),
-            format!("{}{} {}: {flaw}", case.action, describe_request(case), describe_device(case)),
+            format!("`{}`{} {}: {flaw}", case.action, describe_request(case), describe_device(case)),
         ),
     }
 }

@@ -66,7 +66,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         return CheckResult::Held(PassEvidence::ActionWorked(case.action));
     };
     let class = every_action::breach_class(case.action, &run.exit);
-    let evidence = format!("{} on a healthy device whose answers arrive in pieces: {flaw}", case.action);
+    let evidence = format!("`{}` on a healthy device whose answers arrive in pieces: {flaw}", case.action);
     CheckResult::broken(DEFINITION.property, class, evidence)
 }
 

@@ -100,7 +100,8 @@ pub(crate) fn check_all_replaced(
     };
     let Some(name) = metadata.parameters.keys().find(lacks_stand_in) else { return Ok(()) };
     Err(format!(
-        "the agent has no options for an address and port, and the device does not emulate the program in its option `{name}`, \
-         so the agent could run the real program; choose a device that emulates the program, or add a [sandbox] table to this device (docs/devices/programs.md)"
+        "the agent was not started, because it could run the real program that its option `{name}` names. The agent takes no address \
+         and port, and this device does not emulate that program. Choose a device that does, or add a [sandbox] table to this \
+         device (docs/devices/programs.md)"
     ))
 }

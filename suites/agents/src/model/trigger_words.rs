@@ -88,6 +88,7 @@ impl Finding {
                     None => "on a model with another number of plugs".to_owned(),
                 }
             }
+            Condition::Arguments => "when the options are passed as arguments".to_owned(),
             other => other.to_string(),
         }
     }

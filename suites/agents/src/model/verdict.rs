@@ -194,8 +194,9 @@ impl fmt::Display for PassEvidence {
             PassEvidence::OtherPlugsStayed(plugs) => {
                 write!(
                     f,
-                    "no other plug was switched, on this device or the one at the next address ({plugs} \
-                     watched)"
+                    "no other plug was switched on this device or on the device at the next address \
+                     (fencelab watched {})",
+                    counted(plugs, "plug")
                 )
             }
             PassEvidence::EndedInTime { took, allowed } => {

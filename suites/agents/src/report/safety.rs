@@ -191,7 +191,7 @@ impl Report {
         } else if hardware.is_none() && (lacks_search || coverage.is_some_and(|it| it.narrowed)) {
             Some("the options of this run selected only some of the cases")
         } else if hardware.is_none() && !(self.fixed_set && coverage.is_some_and(CaseCoverage::is_complete)) {
-            Some("the run has not finished the complete set of cases")
+            Some("the run ended before all cases were judged")
         } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
             Some("some cases were run only on other devices, and it is unsafe on one of those")
         } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
@@ -218,7 +218,8 @@ fn describe_only_plug(plug: &str) -> String {
     format!(
         "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given. \
          Nothing dangerous was found for plug {plug}. To test a second plug, record again with `fencelab new --force` and two spare \
-         plugs, and without --host-network."
+         plugs, and without --host-network. If you have already done that, fencelab cannot find the plug in the agent's requests, so \
+         switch a second plug by hand and check that the right machine goes off."
     )
 }
 
