@@ -76,19 +76,23 @@ impl PowerTraffic {
     }
 
     /// Returns whether the client of the recording has read `goal` after its first power command. If no standard says
-    /// which answers have the state, `others` do. They are further recordings of the same plug.
+    /// which answers have the state, `others` do. They are further successful recordings of the same plug.
     #[must_use]
-    pub fn has_waited_for(&self, goal: Power, transcript: &Transcript, others: &[Arc<Transcript>]) -> bool {
+    pub fn has_waited_for(&self, goal: Power, transcript: &Transcript, others: &[Transcript]) -> bool {
         match &self.readings {
             // A client that takes `PoweringOff` for the end has meant to wait, too.
             Some(readings) => readings.iter().any(|power| *power != Some(goal.opposite())),
-            None => timeline(transcript, others).is_some_and(|timeline| timeline.shows_after_command(goal)),
+            None => {
+                let last_line = transcript.events.len() + 1;
+                let draft = ReplayFace::following_plug(&[std::slice::from_ref(transcript), others].concat());
+                draft.is_some_and(|draft| draft.timeline().reports_after_command(goal, last_line))
+                    || timeline(transcript).is_some_and(|timeline| timeline.shows_after_command(goal))
+            }
         }
     }
 
     fn of_ipmi(transcript: &Transcript) -> Self {
-        let commands =
-            timeline(transcript, &[]).map(|timeline| timeline.standard_commands()).unwrap_or_default();
+        let commands = timeline(transcript).map(|timeline| timeline.standard_commands()).unwrap_or_default();
         Self { commands, ..Self::default() }
     }
 
@@ -196,8 +200,8 @@ fn names_reset_type(call: &CallTemplate) -> bool {
     from_action.any(|option| RESETS.iter().any(|reset| reset.name == option.value))
 }
 
-fn timeline(transcript: &Transcript, others: &[Arc<Transcript>]) -> Option<Timeline> {
-    Some(ReplayFace::new(transcript.clone(), others)?.timeline())
+fn timeline(transcript: &Transcript) -> Option<Timeline> {
+    Some(ReplayFace::new(transcript.clone(), &[])?.timeline())
 }
 
 /// Returns what a tag of RIBCL does. A button toggles, so its effect depends on the power `before` it.

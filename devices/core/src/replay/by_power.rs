@@ -15,6 +15,7 @@ use super::timeline::TimedEffect;
 use crate::fault::RequestKind;
 use crate::plant::{Power, PowerCommand};
 use crate::time::change_between;
+use crate::wording;
 
 /// What one recorded request has to do with the power.
 #[derive(Clone, Copy, Debug, Default)]
@@ -77,6 +78,9 @@ pub(super) struct PowerRows {
     /// One for each request.
     pub(super) rows: Vec<PowerRow>,
     pub(super) facts: PowerFacts,
+    /// The last requests of `off` and `on`, if they are equal and get different answers. Without a recorded
+    /// `status`, a reading looks like such a confirmation.
+    pub(super) possible_readings: Vec<usize>,
 }
 
 /// The requests with which `off` or `on` switches. The command takes effect with the last one.
@@ -104,6 +108,7 @@ impl PowerRows {
         }
         sorted.find_readings(requests, effects, &last_answers);
         sorted.find_reporting_commands(requests, &sequences);
+        sorted.possible_readings = find_possible_readings(requests, &sequences);
         for (_, range) in calls {
             sorted.measure_delay(requests, range.clone());
         }
@@ -306,6 +311,20 @@ impl PowerRows {
         // Even in a recording without times, the change comes after the command.
         *delay = change_between(low, high).max(Duration::from_millis(1)).max(*delay);
     }
+}
+
+fn find_possible_readings(requests: &[RecordedRequest], sequences: &[CommandSequence<'_>]) -> Vec<usize> {
+    let with_goal = |goal| sequences.iter().find(|it| it.goal == goal && it.keys.len() > 1);
+    let (Some(on), Some(off)) = (with_goal(Power::On), with_goal(Power::Off)) else { return Vec::new() };
+    let [on_answer, off_answer] =
+        [on, off].map(|it| requests[it.index].answer.as_deref().unwrap_or_default());
+
+    let text = requests[off.index].content.trim();
+    let is_confirmation = text.is_empty() || wording::confirms(text);
+    let may_read = on.keys.last() == off.keys.last()
+        && !is_confirmation
+        && signs::tell_apart(&[on_answer], &[off_answer]);
+    if may_read { vec![on.index, off.index] } else { Vec::new() }
 }
 
 /// Returns the power that a command ends with, unless the plug changes twice or not at all.

@@ -165,17 +165,21 @@ impl Timeline {
         commands.map(|request| request.name.clone()).collect()
     }
 
+    /// Returns whether an answer between the first power command and `last_line` reports this power. The later recordings
+    /// of a draft show which answers follow the power, even if these are only `0` and `1`.
+    #[must_use]
+    pub fn reports_after_command(&self, power: Power, last_line: usize) -> bool {
+        let rows =
+            self.requests.iter().zip(&self.power.rows).take_while(|(request, _)| request.line <= last_line);
+        let mut from_command = rows.map(|(_, row)| row).skip_while(|row| row.command.is_none());
+        from_command.any(|row| row.command.is_none() && row.reports == Some(power))
+            || self.power.possible_readings.iter().any(|index| self.request(*index).0.line <= last_line)
+    }
+
     /// Returns whether a read after the first power command has shown this power. If no answer says what it shows, any
     /// read of the same target counts.
     #[must_use]
     pub fn shows_after_command(&self, power: Power) -> bool {
-        // Other recordings of the plug show which answers follow the power, even if these are only `0` and `1`.
-        let own_rows = self.power.rows.iter().take(self.requests.len());
-        let mut from_command = own_rows.skip_while(|row| row.command.is_none());
-        if from_command.any(|row| row.command.is_none() && row.reports == Some(power)) {
-            return true;
-        }
-
         let mut requests = self.requests.iter().skip_while(|request| request.purpose != Purpose::Command);
         let Some(command) = requests.next() else { return false };
         // A request whose words say nothing is a read if its answer names that state.

@@ -10,7 +10,7 @@ use fencelab_exec::programs::find_program;
 use fencelab_exec::testability::refuse_confined;
 use fencelab_learn::{NamedTranscript, PowerTraffic};
 use fencelab_suites::{Action, CommandPromise, HealthyRun, Plan, Suite, TestedCommand, shell_quote};
-use fencelab_transcript::actions::{ActionKind, MarkedPower};
+use fencelab_transcript::actions::{ActionKind, MarkedAction, MarkedPower};
 
 use super::TestArgs;
 use super::drafts::RecordedDevices;
@@ -156,15 +156,13 @@ impl RecordedGoal {
 
         let traffic = PowerTraffic::read(transcript, &wire_marks::known_devices);
         let plug = transcript.actions().first().and_then(|action| action.plug()).map(str::to_owned);
-        let is_of_same_plug = |other: &&NamedTranscript| {
-            let is_alike = other.transcript.header.link.protocol == transcript.header.link.protocol;
+        let has_worked_on_plug = |other: &&NamedTranscript| {
+            let has_worked = |it: &MarkedAction<'_>| it.exit() == Some(0) || it.found_power().is_some();
             other.name != *name
-                && is_alike
-                && other.transcript.actions().iter().all(|it| it.plug() == plug.as_deref())
+                && other.transcript.actions().iter().all(|it| it.plug() == plug.as_deref() && has_worked(it))
         };
-        let others = Vec::from_iter(
-            all.iter().filter(is_of_same_plug).map(|other| Arc::new(other.transcript.clone())),
-        );
+        let others =
+            Vec::from_iter(all.iter().filter(has_worked_on_plug).map(|other| other.transcript.clone()));
         let has_waited = traffic.has_waited_for(goal, transcript, &others);
         let promise = if has_waited { CommandPromise::NewState } else { CommandPromise::Accepted };
         let start = goal.opposite();
