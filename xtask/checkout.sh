@@ -23,7 +23,7 @@ test_tree() {
 	"$fencelab" test . --findings "$work/findings" --power on --fault '' "$@" >"$work/output" 2>&1 || code=$?
 }
 
-test_tree --action validate-all
+test_tree --action validate-all --verbose
 grep -q '^library: .*/tree/.*lib/.*fencing\.py' "$work/output" || fail "the tree's library is not named"
 [ "$(grep -c '^library:' "$work/output")" = 1 ] || fail 'another library was loaded'
 if grep '^trouble:' "$work/output" | grep -qv 'not tested: .* lacks the module'; then fail 'an agent does not start'; fi

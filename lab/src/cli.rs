@@ -107,7 +107,7 @@ pub(crate) enum Verb {
     Reproduce(reproduce::ReproduceArgs),
     /// Merge the JSON reports of several machines or runs into one report.
     Merge(merge::MergeArgs),
-    /// List the devices, the agents that can be tested, and all faults.
+    /// List the devices, the agents that can be tested, or the faults.
     List(list::ListArgs),
     /// Print a shell completion script.
     Completions(completions::CompletionsArgs),

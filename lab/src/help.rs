@@ -5,6 +5,8 @@
 
 mod short;
 
+use std::ffi::OsString;
+
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command, CommandFactory, FromArgMatches};
 
@@ -41,9 +43,9 @@ const MAX_WIDTH: u16 = 100;
 const HEAD: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
 
 /// Parses the command line. For `--help` or an error, it prints the text and exits.
-pub(crate) fn parse() -> (Cli, ArgMatches) {
+pub(crate) fn parse(words: &[OsString]) -> (Cli, ArgMatches) {
     // The program starts itself for many jobs, and laying out the help would take most of the time of each start.
-    if let Ok(matches) = Cli::command().try_get_matches()
+    if let Ok(matches) = Cli::command().try_get_matches_from(words)
         && let Ok(cli) = Cli::from_arg_matches(&matches)
     {
         return (cli, matches);
@@ -51,15 +53,15 @@ pub(crate) fn parse() -> (Cli, ArgMatches) {
 
     let width = terminal::width().map_or(MAX_WIDTH, |width| width.min(MAX_WIDTH));
     let mut command = command(width);
-    let matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(|error| {
+    let matches = command.try_get_matches_from_mut(words).unwrap_or_else(|error| {
         let is_help = matches!(
             error.kind(),
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
         );
-        let wants_long_help = std::env::args_os().skip(1).any(|word| word == "--help" || word == "help");
+        let wants_long_help = words.iter().skip(1).any(|word| word == "--help" || word == "help");
         if is_help && !wants_long_help {
             // The second parse finds the same verb, and prints its short help.
-            short::command(width).try_get_matches_from(std::env::args_os()).err().unwrap_or(error).exit();
+            short::command(width).try_get_matches_from(words).err().unwrap_or(error).exit();
         }
         // An error may quote an argument with a secret. If it does, it is printed here with that secret masked.
         let (text, masked) = (error.to_string(), arguments::mask_quoted(&error.to_string()));

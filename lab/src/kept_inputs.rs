@@ -1,6 +1,6 @@
 //! Keeps reports from replacing what a user gives to fencelab.
 //!
-//! A report replaces its file without `--force`, and `--json` is a switch in some verbs, so `--json cib.xml` is an easy slip.
+//! A report replaces its file without `--force`, and the file of `--json` is optional, so `--json cib.xml` is an easy slip.
 //! The rule reads the parsed command line, which makes it hold for every verb before that starts.
 
 mod content;
@@ -37,6 +37,33 @@ struct ReportTarget<'a> {
     option: &'static str,
     extension: &'static str,
     path: &'a Path,
+}
+
+/// Returns the command line, in which `verify --json RECORDING` and `quorum --json corosync.conf` keep their operand.
+/// The manual shows `--json` as a switch for these verbs.
+pub(crate) fn command_line() -> Vec<OsString> {
+    let mut words = Vec::from_iter(std::env::args_os());
+    if words.get(1).is_some_and(|verb| verb == "verify" || verb == "quorum")
+        && let Some(at) = words.iter().position(|word| word == "--json")
+        && words.get(at + 1).is_some_and(|word| is_operand(Path::new(word)))
+    {
+        words[at].push("=-");
+    }
+    words
+}
+
+/// Returns whether a word is rather something to read than the file of a new report.
+fn is_operand(word: &Path) -> bool {
+    match word.metadata() {
+        Ok(file) if file.is_file() => file.len() > 0 && FileContent::of(word) != FileContent::Report,
+        Ok(other) => other.is_dir(),
+        // The id of a device, or a path inside an archive, is in no folder.
+        Err(_) => word.parent().is_some_and(|parent| {
+            parent != ""
+                && !parent.is_dir()
+                && (word.extension().is_none() || word.ancestors().any(Path::is_file))
+        }),
+    }
 }
 
 /// Refuses a command line in which a report would replace an input of this or of another command.

@@ -17,6 +17,7 @@ mod cli;
 mod client_command;
 mod client_login;
 mod compare;
+mod conclusion;
 mod control;
 mod corpus;
 mod credentials;
@@ -71,7 +72,7 @@ fn main() -> ExitCode {
     if let Some(exit) = ssh_wrapper::run_if_asked() {
         return exit;
     }
-    let (cli, matches) = help::parse();
+    let (cli, matches) = help::parse(&kept_inputs::command_line());
     let flight_recorder = logging::start(&cli.verb);
     match kept_inputs::check_reports(&matches).and_then(|()| cli::run(cli.verb)) {
         Ok(exit) => {

@@ -9,10 +9,11 @@ mod source_merge;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{
-    BreachClass, Finding, FindingCause, GraveTrouble, Harm, Property, Report, ReportCell, Safety,
-    SafetyRating, SafetyVerdict, Symptom, TroubleKind,
+    BreachClass, Finding, FindingCause, GraveTrouble, Harm, Property, Report, ReportCell, SafetyRating,
+    Symptom, TroubleKind,
 };
 
+use crate::conclusion::Answer;
 use crate::wording::counted;
 
 /// The report of a run of the suites, with the facts about the run that only the program knows.
@@ -33,6 +34,10 @@ pub(crate) struct RunOutcome {
     pub(crate) started: String,
     /// The command line, as it can be typed again.
     pub(crate) command: String,
+    /// Whether the user lets a comparison pass although parts of it are untested.
+    pub(crate) allows_untested: bool,
+    /// Whether all findings that would fail the run are mild ones in cases that the baseline did not run.
+    pub(crate) is_beyond_baseline: bool,
 }
 
 /// The overall grade of a run.
@@ -47,6 +52,22 @@ pub(crate) enum RunGrade {
 }
 
 impl RunOutcome {
+    /// Returns whether the run has passed. Everything that reports on the run goes by this answer.
+    pub(crate) fn answer(&self) -> Answer {
+        let report = &self.report;
+        if report.has_failed() {
+            return if self.is_beyond_baseline { Answer::Undecided } else { Answer::Failed };
+        }
+        if self.allows_untested && self.has_only_warnings() {
+            return Answer::Passed;
+        }
+
+        // A comparison is not asked whether an agent is safe.
+        let has_open_verdict = !self.is_comparison()
+            && report.verdicts_on_failures().iter().any(|verdict| verdict.rating == SafetyRating::Undecided);
+        if report.holds() && !has_open_verdict { Answer::Passed } else { Answer::Undecided }
+    }
+
     /// Returns whether the run has compared agents with their earlier versions.
     pub(crate) fn is_comparison(&self) -> bool {
         let compares = self.report.cells.iter().any(|cell| cell.check == Property::SameBehaviour.name());
@@ -70,12 +91,12 @@ impl RunOutcome {
         let is_confirmed = self.failures().any(|(cause, _)| cause.harm == Some(Harm::Unsafe));
         (self.has_trouble(TroubleKind::PossiblyUnsafe) && !is_confirmed).then_some(
             "Not confirmed: a case was unsafe once, but not when fencelab repeated it. Run the command \
-             below to check the case again.",
+             above to check the case again.",
         )
     }
 
-    /// Returns the grade and the headline of a comparison, such as `nothing is worse, 1 improvement`.
-    fn comparison_headline(&self) -> Option<(RunGrade, String)> {
+    /// Returns the grade and the tally of a comparison, such as `nothing is worse, 1 improvement`.
+    fn comparison_tally(&self) -> Option<(RunGrade, String)> {
         if !self.is_comparison() {
             return None;
         }
@@ -92,7 +113,7 @@ impl RunOutcome {
             && report.unreached.iter().all(|line| report.has_followed(&line.path));
         let is_cut_short = report.coverage.iter().any(|coverage| coverage.played < coverage.planned);
 
-        // The headline consists of the main result, the numbers of the other differences, and a caveat.
+        // The tally consists of the main result, the numbers of the other differences, and a caveat.
         let (result, conjunction) = match self.failure_counts() {
             (0, _) if self.has_trouble(TroubleKind::PossiblyUnsafe) => {
                 ("unsafe once, but not confirmed".to_owned(), "and")
@@ -162,15 +183,6 @@ impl RunOutcome {
         causes.filter(|findings| findings.first().is_some_and(|first| first.class.is_failure())).collect()
     }
 
-    /// Returns the answer for each agent on each device. A comparison has one only if it has found danger.
-    pub(crate) fn verdicts(&self) -> Vec<SafetyVerdict> {
-        let mut verdicts = self.report.verdicts();
-        if self.is_comparison() {
-            verdicts.retain(|verdict| verdict.safety < Safety::Undecided);
-        }
-        verdicts
-    }
-
     /// Returns the causes that have unexpected findings, with only those findings.
     pub(crate) fn unexpected(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
         self.causes().filter_map(|(cause, mut findings)| {
@@ -192,28 +204,22 @@ impl RunOutcome {
         self.failures().fold((0, 0), |(all, causes), (_, findings)| (all + findings.len(), causes + 1))
     }
 
-    /// Returns the result in a few words. It says "all passed" only if everything that applies was observed.
-    pub(crate) fn headline(&self) -> (RunGrade, String) {
+    /// Counts the findings in a few words. It says "all passed" only if everything that applies was observed.
+    pub(crate) fn tally(&self) -> (RunGrade, String) {
         let report = &self.report;
-        if let Some(headline) = self.comparison_headline() {
-            return headline;
+        if let Some(tally) = self.comparison_tally() {
+            return tally;
         }
         let expected = self.expected_count();
         let expected_suffix = if expected > 0 { format!(", {expected} expected") } else { String::new() };
+        let has_passed = self.answer() == Answer::Passed;
         match self.unexpected_count() {
-            0 if report.holds() && report.nothing_to_test.is_some() => {
+            0 if has_passed && report.nothing_to_test.is_some() => {
                 (RunGrade::Good, "nothing to test".to_owned())
             }
-            0 if report.holds_in_full() => (RunGrade::Good, "all passed".to_owned()),
-            0 if report.holds() && expected > 0 => {
-                let warning = match report.verdicts().first().map(|worst| worst.rating) {
-                    Some(SafetyRating::Unsafe) => "unsafe, with ",
-                    Some(SafetyRating::PossiblyUnsafe) => "possibly unsafe, with ",
-                    _ => "",
-                };
-                (RunGrade::Partial, format!("{warning}{}", counted(expected, "expected finding")))
-            }
-            0 if report.holds() => (RunGrade::Partial, "no findings".to_owned()),
+            0 if has_passed && report.holds_in_full() => (RunGrade::Good, "all passed".to_owned()),
+            0 if has_passed && expected > 0 => (RunGrade::Partial, counted(expected, "expected finding")),
+            0 if has_passed => (RunGrade::Partial, "no findings".to_owned()),
             0 if self.has_trouble(TroubleKind::UnusableAgent) => {
                 (RunGrade::Bad, "an agent is unusable".to_owned())
             }
@@ -260,7 +266,7 @@ impl RunOutcome {
     }
 }
 
-/// Returns the number of causes for a headline, unless it is that of the findings.
+/// Returns the number of causes for a tally, unless it is that of the findings.
 fn causes_suffix(findings: usize, causes: usize) -> String {
     if causes == findings { String::new() } else { format!(" ({})", counted(causes, "cause")) }
 }
@@ -290,16 +296,16 @@ mod tests {
     #[test]
     fn no_differences_stands_alone_only_if_every_changed_line_was_reached() {
         let mut outcome = sample::outcome("same-behaviour", Vec::new());
-        assert_eq!(outcome.headline(), (RunGrade::Good, "no differences".to_owned()));
+        assert_eq!(outcome.tally(), (RunGrade::Good, "no differences".to_owned()));
         outcome.report.sources.push(sample::source());
         let gaps = [(2, ReachGap::NeverTrue), (2, ReachGap::RemovedUnseen), (3, ReachGap::NeverRan)];
         outcome.report.unreached = gaps.map(|(line, gap)| sample::unreached(line, gap)).to_vec();
         let words = "no differences, but 2 changed lines were not reached".to_owned();
-        assert_eq!(outcome.headline(), (RunGrade::Partial, words.clone()));
+        assert_eq!(outcome.tally(), (RunGrade::Partial, words.clone()));
         outcome.report.strict = true;
-        assert_eq!(outcome.headline(), (RunGrade::Bad, words));
+        assert_eq!(outcome.tally(), (RunGrade::Bad, words));
         outcome.report.troubles.push("fence_x does not start".to_owned());
-        assert!(outcome.headline().1.starts_with("not everything could be compared, and 2 changed"));
+        assert!(outcome.tally().1.starts_with("not everything could be compared, and 2 changed"));
     }
 
     #[test]
@@ -307,7 +313,7 @@ mod tests {
         let headline = |findings: &[&Finding]| {
             let mut outcome = sample::outcome("same-behaviour", findings.iter().copied().cloned().collect());
             outcome.report.strict = true;
-            outcome.headline()
+            outcome.tally()
         };
         let lie = sample::finding(4);
         let hardware = Finding { class: BreachClass::CheckOnHardware, ..lie.clone() };

@@ -1,5 +1,6 @@
 //! Writes results to standard output or to files. A file is overwritten only on request, or by a report.
 
+use std::fs::OpenOptions;
 use std::io::{self, BufWriter, StdoutLock, Write};
 use std::path::{Path, PathBuf};
 
@@ -7,6 +8,7 @@ use anyhow::anyhow;
 use clap::Args;
 use fencelab_base::atomic;
 use fencelab_base::input::InputKind;
+use fencelab_host::terminal::harmless;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
 
@@ -82,6 +84,38 @@ pub(crate) fn check_writable(path: &Path, force: bool) -> Result<(), VerbError> 
     Ok(())
 }
 
+/// Refuses the file of a report if it cannot be written. Its contents are not changed.
+pub(crate) fn check_report_file(path: &Path) -> Result<(), VerbError> {
+    check_writable(path, true)?;
+    let is_new = !path.exists();
+    if !is_new && !path.is_file() && !path.is_dir() {
+        // Opening and closing a pipe would end its reader.
+        return Ok(());
+    }
+    OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(path)
+        .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
+        .or_exit(ExitKind::System)?;
+    if is_new {
+        let _ = std::fs::remove_file(path);
+    }
+    Ok(())
+}
+
+/// Returns the last failure of several outputs that were all tried, and prints the earlier ones.
+pub(crate) fn last_failure(
+    results: impl IntoIterator<Item = Result<(), VerbError>>,
+) -> Result<(), VerbError> {
+    let mut failures = Vec::from_iter(results.into_iter().filter_map(Result::err));
+    let Some(last) = failures.pop() else { return Ok(()) };
+    for failure in failures {
+        eprintln!("fencelab: {}", harmless(&format!("{:#}", failure.error)));
+    }
+    Err(last)
+}
+
 /// Writes the certificate of the authority that signs all other certificates of this run.
 pub(crate) fn write_authority(path: &Path, force: bool) -> Result<(), VerbError> {
     check_writable(path, force)?;
@@ -120,4 +154,21 @@ pub(crate) fn read(path: &Path, kind: InputKind) -> Result<Vec<u8>, VerbError> {
     kind.read(path)
         .map_err(|error| anyhow!("cannot read {}: {error}", path.display()))
         .or_exit(ExitKind::Input)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_checked_and_kept() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("r.json");
+        check_report_file(&file).unwrap();
+        assert!(!file.exists());
+        std::fs::write(&file, "old").unwrap();
+        check_report_file(&file).unwrap();
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), "old");
+        assert_eq!(check_report_file(folder.path()).unwrap_err().exit, ExitKind::System);
+    }
 }

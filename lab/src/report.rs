@@ -1,6 +1,6 @@
 //! Renders results for the terminal, for CI and as HTML pages.
 //!
-//! Most modules render the outcome of `test` and `hunt`. `check`, `compare`, `fabric`, `ocf` and `quorum`
+//! `publish` has the report options of all verbs. Most modules render the outcome of `test` and `hunt`. `check`, `compare`, `fabric`, `ocf` and `quorum`
 //! render the results of other verbs, and `live` renders the page of the control interface.
 
 pub(crate) mod annotations;
@@ -39,6 +39,7 @@ mod offending_part;
 mod page;
 mod place;
 mod plugs;
+pub(crate) mod publish;
 pub(crate) mod quorum;
 pub(crate) mod recent_runs;
 mod remarks;

@@ -18,6 +18,7 @@ use std::time::Duration;
 use clap::Args;
 
 use crate::exit::VerbError;
+use crate::output;
 use crate::report::history;
 use file::TimingFile;
 use tolerance::Tolerance;
@@ -54,6 +55,10 @@ fn parse_timeout(text: &str) -> Result<Duration, String> {
 impl SpeedArgs {
     pub(crate) fn read_baseline(&self) -> Result<Option<TimingFile>, VerbError> {
         self.baseline.as_deref().map(TimingFile::read).transpose()
+    }
+
+    pub(crate) fn check_history(&self) -> Result<(), VerbError> {
+        self.history.as_deref().map_or(Ok(()), output::check_report_file)
     }
 
     pub(crate) fn write_history(&self, timings: &TimingFile) -> Result<(), VerbError> {

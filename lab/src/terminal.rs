@@ -63,7 +63,6 @@ impl TermPainter {
     }
 
     /// Returns a painter without colours.
-    #[cfg(test)]
     pub(crate) fn plain() -> Self {
         Self { colours: false }
     }

@@ -255,7 +255,7 @@ def emulate(
 
     :param device: a name that ``fencelab list`` shows, such as ``"apc/rpdu"``, a device's folder, or a transcript
     :param plugs: the power of plugs at the start; all others are on, or as the device's folder says
-    :param faults: what goes wrong, such as ``["drop@from-device,status,first=2"]``; ``fencelab list`` has all
+    :param faults: what goes wrong, such as ``["drop@from-device,status,first=2"]``; see ``fencelab list faults``
     :param delays: whether the device takes as long as the real one; if not, it answers and switches at once
     :param user: the user that the device accepts, in place of ``lab``
     :param password: its password, in place of ``fencelab``

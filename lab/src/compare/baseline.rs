@@ -31,9 +31,8 @@ pub(crate) fn describe_unreadable(baseline: &RunOutcome) -> String {
 /// Marks the findings that must not fail the run as expected: those that the baseline has too, those whose property it
 /// lacks, and those whose case it lacks because it is older than the complete set of cases.
 ///
-/// Returns whether the run is undecided. That is so if nothing is known to be worse, but some finding cannot be
-/// compared with the baseline.
-pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunOutcome) -> bool {
+/// The run is undecided if nothing is known to be worse, but some mild finding cannot be compared with the baseline.
+pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunOutcome) {
     let comparer = ReportComparer::new(baseline, outcome);
     let mut excuses = BTreeMap::new();
     let mut undecided = 0;
@@ -48,6 +47,9 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
             excuses.insert(finding.id.clone(), Excuse::InBaseline);
         } else if let Some(excuse) = comparer.excuse_by_age(finding) {
             excuses.insert(finding.id.clone(), excuse);
+        } else if finding.is_grave() {
+            // Only a baseline that has such a finding can accept it.
+            is_worse = true;
         } else {
             undecided += 1;
         }
@@ -66,5 +68,5 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
         );
         outcome.report.add_not_observed(UntestedPart::new(UntestedReason::NotInBaseline, message));
     }
-    undecided > 0 && !is_worse
+    outcome.is_beyond_baseline = undecided > 0 && !is_worse;
 }

@@ -12,7 +12,7 @@ use fencelab_suites::{
 
 use super::baseline::is_excused;
 use super::untested::NewTroubles;
-use crate::exit::ExitKind;
+use crate::conclusion::Answer;
 use crate::outcome::RunOutcome;
 
 /// The way in which a finding differs between the old and the new report.
@@ -103,14 +103,14 @@ impl ReportComparison<'_> {
         self.entries.iter().filter(|entry| entry.status == status).count()
     }
 
-    /// Returns exit code 1 if something is worse, and 8 if the reports cannot show that nothing is.
-    pub(crate) fn exit(&self) -> ExitKind {
+    /// Fails if something is worse, and is undecided if the reports cannot show that nothing is.
+    pub(crate) fn answer(&self) -> Answer {
         if self.has_lost_an_agent || self.entries.iter().any(|entry| entry.worse) {
-            ExitKind::Findings
+            Answer::Failed
         } else if !self.tested || !self.troubles.is_empty() || self.is_open {
-            ExitKind::Untested
+            Answer::Undecided
         } else {
-            ExitKind::Success
+            Answer::Passed
         }
     }
 }

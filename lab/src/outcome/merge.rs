@@ -9,6 +9,7 @@ use fencelab_suites::{
 };
 
 use super::{RunOutcome, source_merge};
+use crate::conclusion::Answer;
 
 /// Merges outcomes into one, or returns `None` if there are none. A missing shard counts as a trouble,
 /// because its findings are unknown.
@@ -17,8 +18,11 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     let sources = source_merge::unite_files(&outcomes);
     let unreached = source_merge::still_unreached(&outcomes, &sources);
     let fixed = still_fixed(&outcomes);
+    let allows_untested = outcomes.iter().all(|outcome| outcome.allows_untested) && missing_parts.is_empty();
+    let is_beyond_baseline = outcomes.iter().all(|outcome| outcome.answer() != Answer::Failed)
+        && outcomes.iter().any(|outcome| outcome.is_beyond_baseline);
     let mut outcomes = outcomes.into_iter();
-    let mut merged = outcomes.next()?;
+    let mut merged = RunOutcome { allows_untested, is_beyond_baseline, ..outcomes.next()? };
     for other in outcomes {
         add(&mut merged, other);
     }

@@ -143,6 +143,8 @@ pub(crate) fn outcome(check: &str, findings: Vec<Finding>) -> RunOutcome {
         missing: Vec::new(),
         started: String::from("2026-12-19T00:00:00Z"),
         command: String::from("fencelab hunt"),
+        allows_untested: false,
+        is_beyond_baseline: false,
     }
 }
 

@@ -1,7 +1,5 @@
 //! Lists the causes of a run for the terminal, with two lines each.
 
-use std::collections::BTreeSet;
-
 use fencelab_suites::{Excuse, Finding, Harm};
 
 use super::summary::SummaryOptions;
@@ -9,34 +7,27 @@ use super::{agent_label, place};
 use crate::terminal::{TextRole, harmless, wrap_text};
 
 /// The number of causes that fit on a screen. The others are named by their ids.
-const LISTED: usize = 7;
+const LISTED: usize = 6;
 const NAMED_IDS: usize = 6;
 /// The usual width of the column with the harms.
 const GRADE_WIDTH: usize = 11;
 
 /// Renders the causes, each given by its findings. If they are too many, the excused ones give way first.
-pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> String {
+pub(super) fn render(causes: &[Vec<&Finding>], names_pair: bool, view: SummaryOptions<'_>) -> String {
     let mut order = Vec::from_iter(0..causes.len());
     order.sort_by_key(|index| gives_way(&causes[*index]));
     let mut rest = order.split_off(if view.verbose { order.len() } else { order.len().min(LISTED) });
     order.sort_unstable();
     rest.sort_unstable();
 
-    let pairs = BTreeSet::from_iter(causes.iter().flatten().map(|finding| (&finding.agent, &finding.device)));
     let grade_width = causes.iter().map(|findings| grade(findings).len()).fold(GRADE_WIDTH, usize::max);
-    let entries = order.iter().map(|index| entry(&causes[*index], pairs.len() > 1, grade_width, view));
+    let entries = order.iter().map(|index| entry(&causes[*index], names_pair, grade_width, view));
     let mut text = String::from_iter(entries);
     for group in rest.chunk_by(|left, right| grade(&causes[*left]) == grade(&causes[*right])) {
         let named = group.iter().take(NAMED_IDS).filter_map(|index| causes[*index].first());
         let ids = Vec::from_iter(named.map(|finding| harmless(&finding.id))).join(" ");
         let more = if group.len() > NAMED_IDS { " …" } else { "" };
         text += &format!("  {:<grade_width$} {} more: {ids}{more}\n", grade(&causes[group[0]]), group.len());
-    }
-
-    if let Some(command) = view.show_command
-        && let Some(first) = causes.iter().flatten().next()
-    {
-        text += &(harmless(&format!("To see one in full: {command} {}", first.id)) + "\n");
     }
     text
 }

@@ -1,14 +1,20 @@
-//! Renders the comparison of two reports for the terminal, as JSON, and as a page.
+//! Renders the comparison of two reports in the form of each report.
 
+pub(crate) mod file;
+
+use fencelab_suites::shell_quote;
 use maud::html;
-use serde_json::{Value, json};
+use quick_junit::{TestCaseStatus, TestSuite};
 
+use self::file::ComparisonFile;
 use super::envelope::{Envelope, ReportKind};
-use super::{agent_label, json::rate, page};
+use super::publish::VerbResult;
+use super::{agent_label, json::rate, junit_file, page};
 use crate::compare::{ComparedFinding, FindingChange, ReportComparison};
-use crate::exit::{ExitKind, VerbError};
+use crate::conclusion::{Answer, Conclusion};
+use crate::exit::VerbError;
 use crate::outcome::RunOutcome;
-use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
+use crate::terminal::{self, TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
 use crate::wording::capitalise;
 
@@ -18,28 +24,87 @@ pub(crate) struct ComparedReports {
     pub(crate) new: (String, RunOutcome),
 }
 
-/// Renders a comparison for the terminal: a table of all differences, and the command of each finding that
-/// needs attention.
-pub(crate) fn terminal(
-    sides: &ComparedReports,
+/// The result of `fencelab compare`.
+pub(crate) struct CompareResult<'a> {
+    pub(crate) sides: &'a ComparedReports,
+    pub(crate) comparison: ReportComparison<'a>,
+}
+
+impl VerbResult for CompareResult<'_> {
+    fn verb(&self) -> &str {
+        "compare"
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let answer = self.comparison.answer();
+        let verdict = match answer {
+            Answer::Passed => "Nothing is worse",
+            Answer::Failed => "Something is worse",
+            Answer::Undecided => "Not everything can be compared",
+        };
+        let worse = self.comparison.entries.iter().find(|entry| entry.worse);
+        let (file, _) = &self.sides.new;
+        let next = worse
+            .map(|it| format!("To see the dialogue: fencelab show {} {}", shell_quote(file), it.finding.id));
+        Conclusion::labelled(answer, &format!("{verdict}: {}.", describe_counts(&self.comparison)))
+            .with_next(next)
+    }
+
+    /// Renders a table of all differences, and the command of each finding that needs attention.
+    fn details(&self, pen: TermPainter) -> String {
+        let width = terminal::width();
+        let mut text = format!("old  {}\nnew  {}\n", side(&self.sides.old), side(&self.sides.new));
+        text += &changes(&self.comparison, width, pen);
+        text += &new_properties(&self.comparison, width);
+        for trouble in problems(&self.comparison) {
+            text +=
+                &format!("{} {}\n", pen.paint(TextRole::Bad, "problem:"), wrap_untrusted(&trouble, 9, width));
+        }
+        text
+    }
+
+    fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
+        Envelope::new(ReportKind::Compare, conclusion, &ComparisonFile::new(self.sides, &self.comparison))
+            .render()
+    }
+
+    fn junit(&self) -> Vec<TestSuite> {
+        let mut suite = TestSuite::new("findings");
+        for entry in &self.comparison.entries {
+            let status = match entry.status {
+                _ if entry.worse => junit_file::failure(),
+                FindingChange::Fixed => TestCaseStatus::success(),
+                _ => TestCaseStatus::skipped(),
+            };
+            let finding = entry.finding;
+            let text = format!("{}: {}", entry.status.label(), finding.title());
+            suite.add_test_case(junit_file::case(
+                &finding.agent,
+                &format!("{} {}", finding.check, finding.id),
+                status,
+                &text,
+            ));
+        }
+        vec![suite]
+    }
+
+    fn html(&self, _: &Conclusion) -> String {
+        html(self.sides, &self.comparison)
+    }
+}
+
+/// Renders the part of a run's summary that compares it with its baseline. The summary has the new causes already, so
+/// only `verbose` lists each finding.
+pub(crate) fn with_baseline(
     comparison: &ReportComparison,
+    verbose: bool,
     width: Option<u16>,
     pen: TermPainter,
 ) -> String {
-    let mut text = format!("old  {}\nnew  {}\n", side(&sides.old), side(&sides.new));
-    text += &changes(comparison, width, pen);
-    for trouble in problems(comparison) {
-        text += &format!("{} {}\n", pen.paint(TextRole::Bad, "problem:"), wrap_untrusted(&trouble, 9, width));
-    }
-    let text_role = if comparison.exit() == ExitKind::Success { TextRole::Good } else { TextRole::Bad };
-    text + &pen.paint(text_role, describe_counts(comparison)) + "\n"
-}
-
-/// Renders the part of a run's summary that compares it with its baseline.
-pub(crate) fn with_baseline(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) -> String {
+    let table = if verbose { changes(comparison, width, pen) } else { String::new() };
     format!(
-        "{}Compared with the baseline: {}.\n",
-        changes(comparison, width, pen),
+        "{table}{}Compared with the baseline: {}.\n",
+        new_properties(comparison, width),
         describe_counts(comparison)
     )
 }
@@ -73,14 +138,18 @@ fn changes(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) 
             text += &format!("  again     {}\n", harmless(&finding.replay.to_string()));
         }
     }
-    if !comparison.new_properties.is_empty() {
-        let names = Vec::from_iter(comparison.new_properties.iter().copied()).join(", ");
-        let words = format!(
-            "The old report lacks {names}. These findings do not fail the comparison until you replace the old report."
-        );
-        text += &format!("{}\n", wrap_text(&words, 0, width));
-    }
     text
+}
+
+fn new_properties(comparison: &ReportComparison, width: Option<u16>) -> String {
+    if comparison.new_properties.is_empty() {
+        return String::new();
+    }
+    let names = Vec::from_iter(comparison.new_properties.iter().copied()).join(", ");
+    let words = format!(
+        "The old report lacks {names}. These findings do not fail the comparison until you replace the old report."
+    );
+    wrap_text(&harmless(&words), 0, width) + "\n"
 }
 
 /// Returns the reasons why the new run shows less than the old one.
@@ -131,57 +200,12 @@ fn text_role(entry: &ComparedFinding) -> TextRole {
     }
 }
 
-/// Renders a comparison as JSON.
-pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> Result<String, VerbError> {
-    let side = |(name, report): &(String, RunOutcome)| {
-        json!({"file": name, "by": report.by, "started": report.started, "command": report.command,
-            "findings": report.report.findings().len()})
-    };
-    let counts: serde_json::Map<String, Value> = FindingChange::ALL
-        .into_iter()
-        .map(|status| (status.name().to_owned(), comparison.count(status).into()))
-        .collect();
-    let entries: Vec<Value> = comparison
-        .entries
-        .iter()
-        .map(|entry| {
-            let finding = entry.finding;
-            json!({"id": finding.id, "status": entry.status.name(), "worse": entry.worse, "what": entry.what, "agent": finding.agent,
-                "device": finding.device, "property": finding.check, "class": finding.class,
-                "harm": finding.harm(), "cause": finding.cause,
-                "condition": finding.condition, "action": finding.action, "fault": finding.fault, "rate": rate(finding),
-                "evidence": finding.evidence, "replay": finding.replay, "expected": finding.expected})
-        })
-        .collect();
-    let document = json!({
-        "by": super::this_program(),
-        "old": side(&sides.old),
-        "new": side(&sides.new),
-        "holds": comparison.exit() == ExitKind::Success,
-        "tested": comparison.tested,
-        "troubles": comparison.troubles,
-        "counts": counts,
-        "findings": entries,
-    });
-    Envelope::new(ReportKind::Compare, comparison.exit(), answer(comparison), &document).render()
-}
-
-/// Returns a sentence such as `Something is worse: 2 new, 1 fixed.`
-fn answer(comparison: &ReportComparison) -> String {
-    let verdict = match comparison.exit() {
-        ExitKind::Success => "Nothing is worse",
-        ExitKind::Findings => "Something is worse",
-        _ => "Not everything can be compared",
-    };
-    format!("{verdict}: {}.", describe_counts(comparison))
-}
-
 /// Renders a comparison as an HTML page.
-pub(crate) fn html(sides: &ComparedReports, comparison: &ReportComparison) -> String {
-    let (look, verdict) = match comparison.exit() {
-        ExitKind::Success => ("good", "✓ nothing is worse"),
-        ExitKind::Findings => ("bad", "✗ something is worse"),
-        _ => ("odd", "not everything can be compared"),
+fn html(sides: &ComparedReports, comparison: &ReportComparison) -> String {
+    let (look, verdict) = match comparison.answer() {
+        Answer::Passed => ("good", "✓ nothing is worse"),
+        Answer::Failed => ("bad", "✗ something is worse"),
+        Answer::Undecided => ("odd", "not everything can be compared"),
     };
     let subtitle = html! { code { (sides.old.0) } " → " code { (sides.new.0) } };
     let tiles: Vec<(String, &str)> = FindingChange::ALL

@@ -1,6 +1,7 @@
 //! Renders the result of `fencelab drill` as text, as a page and as JUnit, and reads its JSON.
 
 mod lanes;
+pub(crate) mod result;
 pub(crate) mod services;
 
 use std::fmt::Write;
@@ -150,7 +151,7 @@ fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {
 }
 
 /// Renders a case for each scenario. With a baseline, only the case of the comparison can fail.
-pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
+fn junit(report: &DrillReport) -> TestSuite {
     let mut suite = TestSuite::new(cluster_name(report));
     let mut add_case = |name: &str, status, text: &str| {
         suite.add_test_case(junit_file::case("drill", name, status, text));
@@ -177,5 +178,5 @@ pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
         add_case(&scenario.title, status, &scenario.outcomes.join("\n"));
     }
 
-    junit_file::render("drill", None, [suite])
+    suite
 }

@@ -10,6 +10,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::conclusion::{Answer, Conclusion};
 use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The verb whose result a report holds.
@@ -25,6 +26,7 @@ pub(crate) enum ReportKind {
     Check,
     Drill,
     Ocf,
+    Quorum,
     Verify,
 }
 
@@ -48,14 +50,15 @@ impl ReportKind {
     /// its meaning, and the second when one is added.
     pub(crate) const fn format(self) -> &'static str {
         match self {
-            Self::Test => "1.16",
-            Self::Compare => "1.3",
-            Self::BenchAgent => "1.2",
+            Self::Test => "1.17",
+            Self::Compare => "1.4",
+            Self::BenchAgent => "1.3",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,
-            Self::Drill => "1.3",
-            Self::Replay => "1.2",
-            Self::Ocf => "1.1",
-            Self::Check | Self::Verify => "1.0",
+            Self::Drill => "1.4",
+            Self::Replay => "1.3",
+            Self::Ocf => "1.2",
+            Self::Check | Self::Verify => "1.1",
+            Self::Quorum => "1.0",
         }
     }
 
@@ -70,6 +73,7 @@ impl ReportKind {
             Self::Check => "check",
             Self::Drill => "drill",
             Self::Ocf => "ocf",
+            Self::Quorum => "quorum",
             Self::Verify => "verify",
         }
     }
@@ -92,20 +96,35 @@ pub(crate) struct Envelope<'a, Body> {
     format: &'static str,
     exit: u8,
     #[serde(skip_serializing_if = "Option::is_none")]
-    answer: Option<String>,
+    answer: Option<&'a str>,
     #[serde(flatten)]
     body: &'a Body,
+    result: Answer,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    headline: Option<&'a str>,
 }
 
 impl<'a, Body: Serialize> Envelope<'a, Body> {
-    /// Wraps a result whose answer is one text.
-    pub(crate) fn new(kind: ReportKind, exit: ExitKind, answer: String, body: &'a Body) -> Self {
-        Self { answer: Some(answer), ..Self::around_answer(kind, exit, body) }
+    /// Wraps a result whose `answer` is its headline.
+    pub(crate) fn new(kind: ReportKind, conclusion: &'a Conclusion, body: &'a Body) -> Self {
+        Self {
+            answer: Some(&conclusion.headline),
+            headline: None,
+            ..Self::around_answer(kind, conclusion, body)
+        }
     }
 
     /// Wraps a result that has its own `answer`, which is an object with the member `what`.
-    pub(crate) fn around_answer(kind: ReportKind, exit: ExitKind, body: &'a Body) -> Self {
-        Self { kind, format: kind.format(), exit: exit.code(), answer: None, body }
+    pub(crate) fn around_answer(kind: ReportKind, conclusion: &'a Conclusion, body: &'a Body) -> Self {
+        Self {
+            kind,
+            format: kind.format(),
+            exit: conclusion.exit().code(),
+            result: conclusion.answer,
+            answer: None,
+            headline: Some(&conclusion.headline),
+            body,
+        }
     }
 
     /// Returns the text of the file.
@@ -132,7 +151,7 @@ fn escape_unit(unit: u16) -> String {
 pub(crate) struct ReportHead {
     pub(crate) kind: ReportKind,
     /// The first reports of some kinds have none.
-    pub(crate) answer: Option<String>,
+    pub(crate) conclusion: Option<Conclusion>,
 }
 
 /// The members of an envelope. They can have any value in the JSON of other programs.
@@ -146,6 +165,8 @@ struct HeadMembers {
     exit: Value,
     #[serde(default)]
     answer: Value,
+    #[serde(default)]
+    headline: Value,
 }
 
 /// Finds out which report a text is, and returns `None` if it is no report. `name` is the name of its file.
@@ -176,8 +197,10 @@ pub(crate) fn recognise(text: &[u8], name: &str) -> anyhow::Result<Option<Report
         kind.check_format(format, name)?;
     }
 
-    let answer = [&head.answer, &head.answer["what"], &head.answer["headline"]];
-    Ok(Some(ReportHead { kind, answer: answer.into_iter().find_map(Value::as_str).map(str::to_owned) }))
+    let texts = [&head.headline, &head.answer, &head.answer["what"], &head.answer["headline"]];
+    let headline = texts.into_iter().find_map(Value::as_str);
+    let answer = u8::deserialize(&head.exit).map_or(Answer::Undecided, Answer::from_code);
+    Ok(Some(ReportHead { kind, conclusion: headline.map(|it| Conclusion::new(answer, it.to_owned())) }))
 }
 
 /// Returns whether a text begins like one of our reports in JSON. It may be cut anywhere.
@@ -220,14 +243,17 @@ mod tests {
     #[test]
     fn a_report_begins_with_its_envelope_and_is_recognised_by_it() {
         let body = json!({"seed": 1});
-        let text =
-            Envelope::new(ReportKind::Ocf, ExitKind::Untested, "No.".to_owned(), &body).render().unwrap();
+        let conclusion = Conclusion::new(Answer::Undecided, "No.".to_owned());
+        let text = Envelope::new(ReportKind::Ocf, &conclusion, &body).render().unwrap();
 
         let compact = text.replace([' ', '\n'], "");
-        assert_eq!(compact, r#"{"kind":"ocf","format":"1.1","exit":8,"answer":"No.","seed":1}"#);
+        assert_eq!(
+            compact,
+            r#"{"kind":"ocf","format":"1.2","exit":8,"answer":"No.","seed":1,"result":"undecided"}"#
+        );
         assert_eq!(
             recognise(text.as_bytes(), "r.json").unwrap(),
-            Some(ReportHead { kind: ReportKind::Ocf, answer: Some("No.".to_owned()) })
+            Some(ReportHead { kind: ReportKind::Ocf, conclusion: Some(conclusion) })
         );
     }
 

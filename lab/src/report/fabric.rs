@@ -7,6 +7,7 @@ mod matrix;
 mod page;
 mod page_top;
 mod replay;
+mod result;
 mod table;
 
 use fencelab_fabric::bench::{
@@ -23,13 +24,14 @@ use fencelab_fabric::transport::RdmaPriority;
 use serde::Serialize;
 
 use super::envelope::{Envelope, ReportKind};
-use crate::exit::{ExitKind, VerbError};
+use crate::conclusion::Conclusion;
+use crate::exit::VerbError;
 use crate::terminal::harmless;
 
 pub(crate) use history::history;
-pub(crate) use junit::render as junit;
 pub(crate) use matrix::terminal as matrices;
 pub(crate) use page::render as page;
+pub(crate) use result::FabricResult;
 pub(crate) use table::{render as terminal, verdict};
 
 /// The titles of the table that compares the key figures with a baseline.
@@ -39,7 +41,7 @@ const KEY_TITLES: [&str; 5] = ["transport", "verdict", "figure", "baseline", "no
 pub(crate) fn json(
     report: &FabricReport,
     comparison: Option<&BaselineComparison>,
-    exit: ExitKind,
+    conclusion: &Conclusion,
 ) -> Result<String, VerbError> {
     /// The JSON form of a report, with the verdicts added.
     #[derive(Serialize)]
@@ -68,7 +70,7 @@ pub(crate) fn json(
         verdicts: FabricVerdict::all(report),
         gains: RdmaGains::all(report),
     };
-    Envelope::around_answer(ReportKind::BenchFabric, exit, &body).render()
+    Envelope::around_answer(ReportKind::BenchFabric, conclusion, &body).render()
 }
 
 /// Returns the name of a transport and of its way of waiting.

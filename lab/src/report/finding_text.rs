@@ -7,7 +7,7 @@ use fencelab_suites::check::every_action::last_message_in;
 use fencelab_suites::{AgentCall, Confirmation, Finding, OptionMode};
 
 use super::field_list::FieldList;
-use super::{advice, agent_label, dialogue_text, marked_dialogue, place, plugs};
+use super::{advice, agent_label, cause_list, dialogue_text, marked_dialogue, place, plugs};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::counted;
 
@@ -22,35 +22,60 @@ pub(crate) fn render_main_lines(finding: &Finding, width: Option<u16>, pen: Term
     main_fields(finding, width, pen).into_text() + &dialogue_text::first_marked_answer(finding, pen)
 }
 
-/// Renders what is needed to begin with a fix: the line, the answer that mattered, the advice and the command.
-pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPainter) -> String {
+/// Renders what is needed to begin with the fix of a cause: the line, the answer that mattered, the advice and the
+/// command. The first of its `findings` stands for all.
+pub(super) fn render_briefly(
+    findings: &[&Finding],
+    names_pair: bool,
+    width: Option<u16>,
+    pen: TermPainter,
+) -> String {
     const EVIDENCE_LENGTH: usize = 320;
 
+    let Some(finding) = findings.first() else { return String::new() };
     let noun = finding.subject_kind().noun();
-    let mut title = format!("{} fails the check {}", finding.id, failed_check(finding));
+    let mut check = failed_check(finding);
     if finding.confirmed.is_some() || finding.only_in_virtual_time.is_some() {
-        title.extend(describe_repetition(finding).map(|how| format!("; {how}")));
+        check.extend(describe_repetition(finding).map(|how| format!("; {how}")));
     }
-    let line =
-        finding.place.iter().flat_map(place::excerpt).find(|row| row.starts_with('>')).unwrap_or_default();
 
     let mut fields = FieldList::new(finding.subject_kind(), width, pen);
-    fields.add_title(TextRole::Bad, &harmless(&title));
+    fields.add_title(TextRole::Bad, &title(finding, cause_list::grade(findings), width));
+    if names_pair {
+        fields.add_prose("tested", &format!("{} on {}", agent_label(&finding.agent).0, finding.device));
+    }
+    fields.add_prose("failed check", &check);
+    if let Some(at) = &finding.place {
+        fields.add_row("decided at", &harmless(&place::describe_briefly(at)));
+        let line = place::excerpt(at).into_iter().find(|row| row.starts_with('>')).unwrap_or_default();
+        fields.add_row("line", line.trim_start_matches(['>', ' ']));
+    }
+    fields.add_prose("function", finding.function.as_deref().unwrap_or_default());
     if advice::needs_evidence(finding) {
         fields.add_prose("seen", &dialogue_text::cut(&finding.evidence, EVIDENCE_LENGTH));
     } else {
         fields.add_prose("true state", &plugs::describe(finding));
     }
+    add_witnesses(&mut fields, finding);
     if let Some(exchange) = dialogue_text::key_exchange(finding) {
         fields.add_row(&format!("{noun} sent"), &exchange.request);
         fields.add_row("answer", &exchange.answer);
     }
     fields.add_row(&format!("{noun} said"), &harmless(&agent_output(finding)));
     fields.add_prose("swallowed", finding.said.swallowed.as_deref().unwrap_or_default());
-    fields.add_row("line", line.trim_start_matches(['>', ' ']));
     fields.add_prose(&format!("{noun} should"), advice::for_finding(finding).should);
+    fields.add_prose("to avoid it", finding.workaround.as_deref().unwrap_or_default());
+    let basis = finding.basis.filter(|_| !finding.triggers.is_empty());
+    fields.add_prose("condition", basis.map(place::basis_name).unwrap_or_default());
+    fields.add_prose("known", finding.known.as_deref().unwrap_or_default());
     fields.add_code("again", &finding.replay.to_string());
     fields.into_text()
+}
+
+fn add_witnesses(fields: &mut FieldList, finding: &Finding) {
+    for witness in finding.truth.witnessed.iter().flat_map(|witnessed| &witnessed.witnesses) {
+        fields.add_prose("witness", &witness.to_string());
+    }
 }
 
 /// Renders one finding with its whole dialogue, all that the agent wrote, and the ids of those in `all` that have its cause.
@@ -80,15 +105,19 @@ pub(crate) fn render_whole(
     text
 }
 
+/// Returns the id of a finding, with its harm and what goes wrong.
+fn title(finding: &Finding, grade: &str, width: Option<u16>) -> String {
+    let words = format!("{grade}: {}", finding.title());
+    format!("{} {}", harmless(&finding.id), wrap_text(&harmless(&words), 9, width))
+}
+
 /// Returns the headline of a finding, and the fields that say what went wrong and how to fix it.
 fn main_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> FieldList {
     let noun = finding.subject_kind().noun();
     let role = if finding.expected.is_some() { TextRole::Odd } else { TextRole::Bad };
-    let headline = format!("{}: {}", finding.grade(), finding.title());
-    let title = format!("{} {}", harmless(&finding.id), wrap_text(&harmless(&headline), 9, width));
 
     let mut fields = FieldList::new(finding.subject_kind(), width, pen);
-    fields.add_title(role, &title);
+    fields.add_title(role, &title(finding, finding.grade(), width));
     fields.add_prose("failed check", &failed_check(finding));
     fields.add_prose("tested", &tested(finding));
     if advice::needs_evidence(finding) {
@@ -107,9 +136,7 @@ fn main_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Field
     fields.add_prose("swallowed", finding.said.swallowed.as_deref().unwrap_or_default());
     fields.add_prose("device said", &describe_answers(finding));
     fields.add_prose("true state", &plugs::describe(finding));
-    for witness in finding.truth.witnessed.iter().flat_map(|witnessed| &witnessed.witnesses) {
-        fields.add_prose("witness", &witness.to_string());
-    }
+    add_witnesses(&mut fields, finding);
     fields.add_prose("neighbour", finding.neighbour.as_deref().unwrap_or_default());
     fields.add_prose(&format!("{noun} should"), advice::for_finding(finding).should);
     fields.add_prose("to avoid it", finding.workaround.as_deref().unwrap_or_default());

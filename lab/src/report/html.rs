@@ -1,17 +1,15 @@
 //! Renders the outcome of a run as one HTML page: the verdict and whether the run was complete, then the causes, then the coverage.
 
-use std::collections::BTreeSet;
-
-use fencelab_suites::report::DeviceNote;
-use fencelab_suites::{BreachClass, Finding, Report};
+use fencelab_suites::{BreachClass, Finding};
 use maud::{Markup, html};
 
+use super::answer::PairAnswer;
 use super::matrix::{self, FindingAnchors};
 use super::page::{self, thousands};
 use super::source_share::SourceShare;
-use super::{agent_label, answer, cause_card, check_tables, differences, similarities, source_page};
+use super::{answer, cause_card, check_tables, differences, similarities, source_page};
+use crate::conclusion::Conclusion;
 use crate::outcome::{RunGrade, RunOutcome, completeness};
-use crate::wording::counted;
 
 /// The number of devices up to which their list is unfolded.
 const LISTED_DEVICES: usize = 8;
@@ -24,33 +22,25 @@ struct CauseSection<'a> {
 }
 
 /// Renders the whole page.
-pub(crate) fn render(outcome: &RunOutcome) -> String {
+pub(crate) fn render(outcome: &RunOutcome, conclusion: &Conclusion) -> String {
     let report = &outcome.report;
-    let (look, words) = match outcome.headline() {
+    let (look, words) = match outcome.tally() {
         (RunGrade::Good, words) => ("good", format!("✓ {words}")),
         (RunGrade::Partial, words) => ("odd", words),
         (RunGrade::Bad, words) => ("bad", format!("✗ {words}")),
     };
-    let verdicts = outcome.verdicts();
-    let (answer_look, answer) = match verdicts.as_slice() {
-        [only] if !outcome.is_comparison() => {
-            (answer::look(only.rating), format!("{}: {}", answer::subject(only), only.rating.label()))
-        }
-        [worst, ..] if !outcome.is_comparison() => (answer::look(worst.rating), answer::tally(&verdicts)),
-        _ => (look, words.clone()),
-    };
-    let subject = subject(report);
+    let pairs = answer::pair_answers(outcome);
+    let subject = answer::subject(report);
     let sections = sections(outcome);
     let groups = || sections.iter().flat_map(|section| &section.groups);
     let anchors = FindingAnchors::new(groups().flatten().copied());
     let first_findings: Vec<&Finding> = groups().filter_map(|group| group.first().copied()).collect();
     let unexpected: Vec<&Finding> = outcome.failures().flat_map(|(_, findings)| findings).collect();
     let body = html! {
-        header.result.(answer_look) {
+        header.result.(conclusion.answer.look()) {
             p.faint { "fencelab " (outcome.verb) " · " (subject) }
-            h1 { (answer) }
-            (answer::for_page(&verdicts))
-            @if answer != words { p { "This run: " span.pill.(look) { (words) } } }
+            (verdict(conclusion, &pairs))
+            p { "This run: " span.pill.(look) { (words) } }
             (notes(outcome))
             (figures(outcome))
         }
@@ -90,17 +80,25 @@ fn sections(outcome: &RunOutcome) -> Vec<CauseSection<'_>> {
     filled.map(|(id, title, groups)| CauseSection { id, title, groups }).collect()
 }
 
-/// Returns what was tested, such as `fence_apc on 3 devices`.
-fn subject(report: &Report) -> String {
-    let agents: BTreeSet<&str> = report.cells.iter().map(|cell| cell.agent.as_str()).collect();
-    let agents = match agents.first() {
-        Some(agent) if agents.len() == 1 => agent_label(agent).0,
-        _ => counted(agents.len(), "agent"),
-    };
-    match report.devices.as_slice() {
-        [DeviceNote { hardware: Some(hardware), .. }] => format!("{agents} on {hardware}"),
-        [device] => format!("{agents} on {}", device.id),
-        devices => format!("{agents} on {}", counted(devices.len(), "device")),
+/// Renders the conclusion. The page has room for the answer of every agent and device.
+fn verdict(conclusion: &Conclusion, pairs: &[PairAnswer]) -> Markup {
+    let (title, sentence) = conclusion.headline.split_once(". ").unwrap_or((&conclusion.headline, ""));
+    html! {
+        h1 { (title) }
+        p { (answer::with_code(sentence)) }
+        @if pairs.len() < 2 {
+            @for note in &conclusion.notes { p.faint { (answer::with_code(note)) } }
+        } @else {
+            dl.notes {
+                @for pair in pairs {
+                    dt { span.pill.(pair.answer.look()) { (pair.label) } }
+                    dd {
+                        b { (pair.subject) ". " } (answer::with_code(&pair.sentence))
+                        @for note in &pair.notes { " " span.faint { (answer::with_code(note)) } }
+                    }
+                }
+            }
+        }
     }
 }
 
@@ -191,12 +189,12 @@ mod tests {
         };
         let mut outcome = sample::outcome("no-false-off", vec![known, new]);
         outcome.report.sources.push(sample::source());
-        assert!(render(&outcome).contains(">no search<"));
+        assert!(render(&outcome, &answer::conclusion(&outcome)).contains(">no search<"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
         (coverage.planned, coverage.played) = (40, 39);
         (outcome.report.fixed_set, outcome.report.coverage) = (true, vec![coverage]);
-        let page = render(&outcome);
+        let page = render(&outcome, &answer::conclusion(&outcome));
         let at = |words: &str| page.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {page}"));
         let order = [
             "<h1>fence_mine on acme/pdu: UNSAFE",
@@ -211,6 +209,6 @@ mod tests {
         assert!(order.map(at).is_sorted(), "{:?}", order.map(at));
 
         outcome.report.coverage[0].played = 40;
-        assert!(render(&outcome).contains(">complete<"));
+        assert!(render(&outcome, &answer::conclusion(&outcome)).contains(">complete<"));
     }
 }

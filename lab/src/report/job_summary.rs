@@ -2,8 +2,9 @@
 
 use fencelab_suites::{BreachClass, Finding, Harm, Report, SourcePlace};
 
-use super::markdown::{block, prose, span};
-use super::{advice, agent_label, answer, cause_list, differences, place, source_share, unreached};
+use super::markdown::{self, block, prose, span};
+use super::{advice, agent_label, cause_list, differences, place, source_share, unreached};
+use crate::conclusion::{Answer, Conclusion};
 use crate::outcome::{RunGrade, RunOutcome};
 use crate::wording::{counted, counted_cases};
 
@@ -13,19 +14,16 @@ const LISTED: usize = 15;
 const EVIDENCE_LENGTH: usize = 500;
 
 /// Renders the verdict, the warnings, and the findings by cause.
-pub(crate) fn render(outcome: &RunOutcome) -> String {
+pub(crate) fn render(outcome: &RunOutcome, conclusion: &Conclusion) -> String {
     let report = &outcome.report;
-    let (grade, headline) = outcome.headline();
+    let (grade, tally) = outcome.tally();
+    // A pass gets the sign of a warning if the change needs a look, or if a danger was accepted.
     let is_unsafe = report.causes.iter().any(|cause| cause.harm == Some(Harm::Unsafe));
-    let sign = match grade {
-        RunGrade::Bad => "✗",
-        RunGrade::Partial if outcome.is_comparison() => "⚠",
-        _ if is_unsafe => "⚠",
-        _ => "✓",
-    };
-    let mut text = format!("## {sign} fencelab: {}\n\n", prose(&headline));
-    text.extend(outcome.unconfirmed_danger().map(|words| format!("**{words}**\n\n")));
-    text += &answer::for_markdown(&outcome.verdicts());
+    let needs_look = is_unsafe || outcome.is_comparison() && grade != RunGrade::Good;
+    let sign = if needs_look { conclusion.answer.min(Answer::Undecided) } else { conclusion.answer }.sign();
+
+    let mut text = format!("## {sign} fencelab: {}\n\n", prose(&tally));
+    text += &markdown::conclusion(conclusion);
     text += &format!(
         "Ran {} on {} with {}\n",
         counted_cases(report.cases()),
@@ -207,7 +205,7 @@ mod tests {
             reason: "no device".to_owned(),
             agents: vec!["fence_y".to_owned()],
         });
-        let text = render(&outcome);
+        let text = render(&outcome, &crate::report::answer::conclusion(&outcome));
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = [
             "## ✗ fencelab: worse, with 1 new finding, 1 difference to check on hardware, 1 expected \

@@ -8,11 +8,14 @@ use anyhow::Context;
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_base::text::read_json;
-use fencelab_suites::{Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, UntestedReason, Verdict};
+use fencelab_suites::{
+    Excuse, Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, UntestedReason, Verdict,
+};
 use serde::{Deserialize, Serialize};
 
 use super::envelope::{self, Envelope, ReportKind};
-use super::{advice, answer, marked_dialogue, similarities};
+use super::{advice, marked_dialogue, similarities};
+use crate::conclusion::{Answer, Conclusion};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::RunOutcome;
 use crate::{input, output};
@@ -46,6 +49,10 @@ struct ReportFile {
     agents_not_found: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     grave_troubles: Vec<GraveTrouble>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    allows_untested: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    beyond_baseline: bool,
     #[serde(flatten)]
     report: Report,
 }
@@ -78,7 +85,7 @@ pub(super) fn rate(finding: &Finding) -> f64 {
 }
 
 /// Returns the text of the file.
-pub(crate) fn render(outcome: &RunOutcome, exit: ExitKind) -> Result<String, VerbError> {
+pub(crate) fn render(outcome: &RunOutcome, conclusion: &Conclusion) -> Result<String, VerbError> {
     let causes: Vec<_> = outcome.causes().collect();
     let mut findings: Vec<&Finding> = causes.iter().flat_map(|(_, findings)| findings).copied().collect();
     findings.sort_by_key(|finding| finding.expected.is_some());
@@ -101,16 +108,18 @@ pub(crate) fn render(outcome: &RunOutcome, exit: ExitKind) -> Result<String, Ver
         verb: outcome.verb.to_owned(),
         command: outcome.command.clone(),
         started: outcome.started.clone(),
-        holds: outcome.report.holds(),
+        holds: conclusion.answer == Answer::Passed,
         cases: outcome.report.cases(),
         shard: Some(ShardEntry { part: outcome.shard.0, of: outcome.shard.1 }),
         in_common: similarities::sentence(&unexpected),
         findings: findings.into_iter().map(entry).collect(),
         agents_not_found: outcome.missing.clone(),
         grave_troubles: outcome.grave_troubles.clone(),
+        allows_untested: outcome.allows_untested,
+        beyond_baseline: outcome.is_beyond_baseline,
         report: outcome.report.clone(),
     };
-    Envelope::new(ReportKind::Test, exit, answer::for_json(outcome), &file).render()
+    Envelope::new(ReportKind::Test, conclusion, &file).render()
 }
 
 /// Reads a JSON report from a file.
@@ -147,6 +156,14 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
         cell.verdict = Verdict::NotRun("no case exercised it".to_owned());
     }
     report.upgrade();
+    // Before format 1.17, the built-in list also excused grave findings.
+    if report.findings().into_iter().any(is_wrongly_excused) {
+        report.update_excuses(&|finding| {
+            if is_wrongly_excused(finding) {
+                (finding.expected, finding.excuse) = (None, None);
+            }
+        });
+    }
     let mut grave_troubles = file.grave_troubles;
     // Before format 1.11, a grave trouble has only its sentence.
     for grave in grave_troubles.iter_mut().filter(|grave| grave.part.reason == UntestedReason::Other) {
@@ -163,7 +180,13 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
         missing: file.agents_not_found,
         started: file.started,
         command: file.command,
+        allows_untested: file.allows_untested,
+        is_beyond_baseline: file.beyond_baseline,
     })
+}
+
+fn is_wrongly_excused(finding: &Finding) -> bool {
+    finding.excuse == Some(Excuse::KnownBug) && finding.is_grave()
 }
 
 /// Says what a file is and what to do with it, if it is the report of another command.

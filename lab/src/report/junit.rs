@@ -5,12 +5,11 @@ use fencelab_suites::{Finding, Report, ReportCell, Verdict};
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
 use super::{advice, junit_file, place, plugs, unreached};
-use crate::exit::VerbError;
 use crate::outcome::RunOutcome;
 
-/// Returns the XML. An expected finding becomes a skipped case with its reason, so that it is visible but
+/// Returns the suites. An expected finding becomes a skipped case with its reason, so that it is visible but
 /// does not fail.
-pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
+pub(crate) fn suites(outcome: &RunOutcome) -> Vec<TestSuite> {
     let mut suites: Vec<TestSuite> = Vec::new();
     for cell in &outcome.report.cells {
         let name = format!("{} {}", cell.device, cell.suite);
@@ -41,7 +40,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     if !outcome.report.unreached.is_empty() {
         suites.push(unreached_lines(&outcome.report));
     }
-    junit_file::render(outcome.verb, Some(outcome.report.took), suites)
+    suites
 }
 
 /// Returns a case for each changed line that was not reached. It fails in a strict run, and is skipped in any other.
@@ -128,17 +127,22 @@ mod tests {
 
     use super::*;
     use crate::outcome::sample;
+    use crate::report::answer;
+
+    fn render(outcome: &RunOutcome) -> String {
+        junit_file::render("test", None, suites(outcome), &answer::conclusion(outcome)).unwrap()
+    }
 
     #[test]
     fn a_failure_names_its_line_and_an_unreached_line_fails_only_a_strict_run() {
         let finding = Finding { place: Some(sample::place()), ..sample::finding(4) };
         let mut outcome = sample::outcome("same-behaviour", vec![finding]);
         outcome.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
-        let lenient = render(&outcome).unwrap();
+        let lenient = render(&outcome);
         assert!(lenient.contains("decided at: /opt/fence_mine:4 in read_state\n  3 |"), "{lenient}");
         outcome.report.sources.push(sample::source());
         outcome.report.strict = true;
         let failures = |text: &str| text.matches("<failure").count();
-        assert_eq!([failures(&lenient), failures(&render(&outcome).unwrap())], [1, 2]);
+        assert_eq!([failures(&lenient), failures(&render(&outcome))], [1, 2]);
     }
 }

@@ -1,9 +1,17 @@
 //! Escapes untrusted text for Markdown, so that the name of a plug or an agent cannot become markup.
 
+use crate::conclusion::Conclusion;
 use crate::terminal::{harmless, harmless_lines};
 
 /// Characters that begin markup wherever they stand.
 const MARKUP: &str = "\\`*[]<>&~$";
+
+/// Renders a headline, with its notes as a list.
+pub(super) fn conclusion(conclusion: &Conclusion) -> String {
+    let mut text = format!("**{}**\n\n", prose(&conclusion.headline.replace('`', "")));
+    text.extend(conclusion.notes.iter().map(|note| format!("- {}\n", prose(&note.replace('`', "")))));
+    if conclusion.notes.is_empty() { text } else { text + "\n" }
+}
 
 /// Escapes text for a sentence or a title.
 pub(super) fn prose(text: &str) -> String {

@@ -1,38 +1,81 @@
-//! Renders the results of `fencelab ocf` as text, JSON, JUnit XML and HTML.
+//! Renders the results of `fencelab ocf` in the form of each report.
 
 use fencelab_cluster_suites::ocf::{AgentReport, OcfFinding, OcfProperty};
 use maud::html;
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
+use serde::{Deserialize, Serialize};
 
 use super::envelope::{Envelope, ReportKind};
+use super::publish::VerbResult;
 use super::{junit_file, page};
-use crate::exit::{ExitKind, VerbError};
-use crate::terminal::{self, harmless, harmless_lines};
+use crate::conclusion::{Answer, Conclusion};
+use crate::exit::VerbError;
+use crate::terminal::{self, TermPainter, harmless, harmless_lines};
 use crate::text_table::TextTable;
+use crate::wording::counted;
 
 const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 
-/// Returns the exit code for the results, and a line that counts them.
-pub(crate) fn verdict(outcomes: &[AgentReport]) -> (ExitKind, String) {
-    let (expected, new): (Vec<_>, Vec<_>) =
-        outcomes.iter().flat_map(|outcome| &outcome.findings).partition(|finding| finding.expected.is_some());
-    let tested = outcomes.iter().filter(|outcome| outcome.untested.is_none()).count();
-    let exit = if !new.is_empty() {
-        ExitKind::Findings
-    } else if tested < outcomes.len() {
-        ExitKind::Untested
-    } else {
-        ExitKind::Success
-    };
-    (
-        exit,
-        format!(
-            "findings: {} new, {} expected; agents tested: {tested} of {}",
-            new.len(),
+/// The result of `fencelab ocf`, and the body of its JSON report.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct OcfResult {
+    /// A copy of the format, by which the first reports are recognised.
+    #[serde(default)]
+    ocf_report: String,
+    #[serde(default)]
+    seed: u64,
+    agents: Vec<AgentReport>,
+}
+
+impl OcfResult {
+    pub(crate) fn new(seed: u64, agents: Vec<AgentReport>) -> Self {
+        Self { ocf_report: ReportKind::Ocf.format().to_owned(), seed, agents }
+    }
+}
+
+impl VerbResult for OcfResult {
+    fn verb(&self) -> &str {
+        "ocf"
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let findings = self.agents.iter().flat_map(|outcome| &outcome.findings);
+        let (expected, new): (Vec<_>, Vec<_>) = findings.partition(|finding| finding.expected.is_some());
+        let tested = self.agents.iter().filter(|outcome| outcome.untested.is_none()).count();
+        let answer = if !new.is_empty() {
+            Answer::Failed
+        } else if tested < self.agents.len() || tested == 0 {
+            Answer::Undecided
+        } else {
+            Answer::Passed
+        };
+
+        let sentence = format!(
+            "{} and {} expected; {tested} of {} tested.",
+            counted(new.len(), "new finding"),
             expected.len(),
-            outcomes.len()
-        ),
-    )
+            counted(self.agents.len(), "agent")
+        );
+        let next =
+            new.first().map(|finding| format!("To repeat the first finding, add --steps {}", finding.steps));
+        Conclusion::labelled(answer, &sentence).with_next(next)
+    }
+
+    fn details(&self, _: TermPainter) -> String {
+        text(&self.agents)
+    }
+
+    fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
+        Envelope::new(ReportKind::Ocf, conclusion, self).render()
+    }
+
+    fn junit(&self) -> Vec<TestSuite> {
+        junit(&self.agents)
+    }
+
+    fn html(&self, conclusion: &Conclusion) -> String {
+        page(self.seed, &self.agents, conclusion)
+    }
 }
 
 fn row(outcome: &AgentReport) -> [String; 4] {
@@ -76,26 +119,18 @@ fn story(finding: &OcfFinding) -> String {
     harmless_lines(&lines.join("\n"))
 }
 
-pub(crate) fn text(outcomes: &[AgentReport]) -> String {
+fn text(outcomes: &[AgentReport]) -> String {
     let findings = outcomes.iter().flat_map(|outcome| {
         outcome.findings.iter().map(|finding| format!("{}\n{}\n\n", title(outcome, finding), story(finding)))
     });
     let mut table = TextTable::new(COLUMNS).may_drop(&["service", "cases"]).align_right(&["cases"]);
     outcomes.iter().for_each(|outcome| table.add_row(row(outcome)));
-    let (_, summary) = verdict(outcomes);
-    findings.collect::<String>() + &table.render(terminal::width()) + &summary
-}
-
-pub(crate) fn json(seed: u64, outcomes: &[AgentReport]) -> Result<String, VerbError> {
-    let (exit, answer) = verdict(outcomes);
-    let agents = serde_json::to_value(outcomes).ok();
-    let body = serde_json::json!({"ocf_report": ReportKind::Ocf.format(), "seed": seed, "agents": agents});
-    Envelope::new(ReportKind::Ocf, exit, answer, &body).render()
+    findings.collect::<String>() + &table.render(terminal::width())
 }
 
 /// Renders the JUnit report. An expected finding is a skipped case, as for fence agents, and so is a property
 /// that was not observed.
-pub(crate) fn junit(outcomes: &[AgentReport]) -> Result<String, VerbError> {
+fn junit(outcomes: &[AgentReport]) -> Vec<TestSuite> {
     let mut suites = Vec::new();
     for outcome in outcomes {
         let mut suite = TestSuite::new(&outcome.agent);
@@ -121,13 +156,12 @@ pub(crate) fn junit(outcomes: &[AgentReport]) -> Result<String, VerbError> {
         }
         suites.push(suite);
     }
-    junit_file::render("ocf", None, suites)
+    suites
 }
 
-pub(crate) fn page(seed: u64, outcomes: &[AgentReport]) -> String {
-    let (exit, summary) = verdict(outcomes);
+fn page(seed: u64, outcomes: &[AgentReport], conclusion: &Conclusion) -> String {
     let body = html! {
-        (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (if exit == ExitKind::Success { "good" } else { "bad" }, &summary)))
+        (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (conclusion.answer.look(), &conclusion.headline)))
         h2 { "Agents" }
         div.scroll { table.stacked {
             thead { tr { @for name in COLUMNS { th { (name) } } } }

@@ -1,13 +1,20 @@
-//! Renders the steps of `fencelab quorum` as text, JSON and an SVG picture.
+//! Renders the steps of `fencelab quorum` in the form of each report, and as an SVG picture.
 
 use fencelab_quorum::cluster::QuorumCluster;
 use fencelab_quorum::rules::QuorumRules;
 use fencelab_quorum::simulation::ClusterState;
 use fencelab_quorum::{NodeSet, format_nodes};
 use maud::html;
+use quick_junit::TestSuite;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::terminal::harmless;
+use super::envelope::{Envelope, ReportKind};
+use super::junit_file;
+use super::publish::VerbResult;
+use crate::conclusion::{Answer, Conclusion};
+use crate::exit::VerbError;
+use crate::terminal::{TermPainter, harmless};
 
 const WARNING: &str = "SPLIT BRAIN: more than one partition is quorate";
 /// The size of a cell of the picture, in pixels.
@@ -17,6 +24,61 @@ const RED: &str = "#c1272d";
 const GREEN: &str = "#0b7a55";
 const AMBER: &str = "#8a5a00";
 const GREY: &str = "#5d6b7c";
+
+/// The result of `fencelab quorum`.
+pub(crate) struct QuorumResult<'a> {
+    pub(crate) rules: &'a QuorumRules,
+    pub(crate) stages: &'a [QuorumStage<'a>],
+    /// Whether a signal has ended the search for further steps.
+    pub(crate) is_interrupted: bool,
+}
+
+/// The body of the JSON report.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct QuorumFile {
+    steps: Vec<Value>,
+    /// The steps as the terminal shows them.
+    pub(crate) text: String,
+}
+
+impl VerbResult for QuorumResult<'_> {
+    fn verb(&self) -> &str {
+        "quorum"
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let (answer, sentence) = match self.stages.iter().find(|stage| stage.has_split_brain()) {
+            Some(stage) => {
+                (Answer::Failed, format!("Two partitions can be quorate after the step `{}`.", stage.step))
+            }
+            None if self.is_interrupted => (Answer::Undecided, "The search was interrupted.".to_owned()),
+            None => (Answer::Passed, "None of these steps leaves two partitions quorate.".to_owned()),
+        };
+        Conclusion::labelled(answer, &sentence)
+    }
+
+    fn details(&self, _: TermPainter) -> String {
+        self.stages.iter().map(|stage| text(self.rules, stage) + "\n").collect()
+    }
+
+    fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
+        let body = QuorumFile {
+            steps: self.stages.iter().map(json).collect(),
+            text: self.details(TermPainter::plain()),
+        };
+        Envelope::new(ReportKind::Quorum, conclusion, &body).render()
+    }
+
+    fn junit(&self) -> Vec<TestSuite> {
+        let mut suite = TestSuite::new("steps");
+        for stage in self.stages {
+            let status =
+                junit_file::status(if stage.has_split_brain() { Answer::Failed } else { Answer::Passed });
+            suite.add_test_case(junit_file::case("quorum", &stage.step, status, &text(self.rules, stage)));
+        }
+        vec![suite]
+    }
+}
 
 /// A step, and the states that the cluster can be in after it.
 pub(crate) struct QuorumStage<'a> {
@@ -39,7 +101,7 @@ impl<'a> QuorumStage<'a> {
         Self { step, clusters }
     }
 
-    pub(crate) fn has_split_brain(&self) -> bool {
+    fn has_split_brain(&self) -> bool {
         self.clusters.iter().any(QuorumCluster::has_split_brain)
     }
 
@@ -82,7 +144,7 @@ fn rows(rules: &QuorumRules, cluster: &QuorumCluster<'_>) -> Vec<PartitionRow> {
     rows
 }
 
-pub(crate) fn text(rules: &QuorumRules, stage: &QuorumStage<'_>) -> String {
+fn text(rules: &QuorumRules, stage: &QuorumStage<'_>) -> String {
     let width = format_nodes(&rules.votes.keys().copied().collect()).len().min(24);
     let mut lines = Vec::new();
     for (heading, cluster) in stage.alternatives() {
@@ -107,9 +169,9 @@ fn nodes_json(cluster: &QuorumCluster<'_>) -> Vec<Value> {
     nodes.collect()
 }
 
-/// Renders a step as a line of JSON. If there are several outcomes, `nodes` has null wherever they differ,
+/// Renders a step as JSON. If there are several outcomes, `nodes` has null wherever they differ,
 /// and `outcomes` lists them.
-pub(crate) fn json(stage: &QuorumStage<'_>) -> String {
+pub(crate) fn json(stage: &QuorumStage<'_>) -> Value {
     let all: Vec<_> = stage.clusters.iter().map(nodes_json).collect();
     let mut common = all[0].clone();
     for (position, node) in common.iter_mut().enumerate() {
@@ -126,7 +188,7 @@ pub(crate) fn json(stage: &QuorumStage<'_>) -> String {
             .map(|(cluster, nodes)| json!({"split_brain": cluster.has_split_brain(), "nodes": nodes}))
             .collect();
     }
-    line.to_string()
+    line
 }
 
 /// Draws a column for each node, and a line through the nodes of each partition.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use fencelab_base::atomic::{AtomicFile, PRIVATE};
 
 use super::json;
-use crate::exit::ExitKind;
+use crate::conclusion::Conclusion;
 use crate::outcome::RunOutcome;
 
 /// The number of reports that are kept.
@@ -20,8 +20,8 @@ const KEPT: usize = 20;
 const BYTES_KEPT: u64 = 256 << 20;
 
 /// Saves a report, with its secrets masked as for `--json`. Returns whether that worked: a run never fails for it.
-pub(crate) fn remember(outcome: &RunOutcome, exit: ExitKind) -> bool {
-    let Some((folder, text)) = folder().zip(json::render(outcome, exit).ok()) else { return false };
+pub(crate) fn remember(outcome: &RunOutcome, conclusion: &Conclusion) -> bool {
+    let Some((folder, text)) = folder().zip(json::render(outcome, conclusion).ok()) else { return false };
     save(&folder, &text).inspect_err(|error| tracing::debug!(%error, "the report was not kept")).is_ok()
 }
 

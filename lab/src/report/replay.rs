@@ -1,17 +1,21 @@
 //! The result of a replay: one row for each recorded action, and the answer that they give.
 
-pub(crate) mod files;
-pub(crate) mod html;
-pub(crate) mod text;
+mod files;
+mod html;
+mod text;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_suites::replay::{ActionVerdict, PlugVerdict, ReplayJob, ReplayedAction};
 use fencelab_suites::{Action, Harm, RunClock};
-use serde::Serialize;
+use quick_junit::TestSuite;
+use serde::{Deserialize, Serialize};
 
-use crate::exit::ExitKind;
+use super::publish::VerbResult;
+use crate::conclusion::{Answer, Conclusion};
+use crate::exit::VerbError;
+use crate::terminal::{self, TermPainter};
 use crate::wording::counted;
 
 /// The number of requests that a row keeps, from the end of its dialogue.
@@ -20,11 +24,11 @@ const KEPT_REQUESTS: usize = 60;
 const NAMED_COMMANDS: usize = 8;
 
 /// The result of a row, the gravest first.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum RowResult {
     /// For scripts, this is a difference like any other. The row has a field that sets it apart.
-    #[serde(rename = "differs")]
+    #[serde(rename = "differs", skip_deserializing)]
     Unsafe,
     Differs,
     NotReplayed,
@@ -45,25 +49,28 @@ impl RowResult {
 }
 
 /// One recorded action with one agent, or a file without any.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct ReplayRow {
     name: String,
     result: RowResult,
-    #[serde(rename = "unsafe")]
+    #[serde(default, rename = "unsafe")]
     is_unsafe: bool,
     pub(crate) reason: String,
     /// What the reader should know about the recording. It does not change the result.
+    #[serde(default)]
     pub(crate) notes: Vec<String>,
     agent: Option<String>,
-    action: Option<&'static str>,
+    action: Option<String>,
     plug: Option<String>,
     /// The power commands of the recording.
+    #[serde(default)]
     power_commands: Vec<String>,
     recorded_seconds: Option<f64>,
     replayed_seconds: Option<f64>,
     /// Why the agent ran in real time.
     real_time: Option<String>,
     /// The last requests and their answers, unless it is as recorded.
+    #[serde(default)]
     dialogue: Vec<String>,
     /// Whether the agent has failed, although it got only recorded answers.
     #[serde(skip)]
@@ -106,7 +113,9 @@ impl ReplayRow {
         };
         let mut row = Self {
             agent: Some(job.subject.agent.to_string()),
-            action: Some(job.recorded.action).filter(|action| *action != Action::Call).map(Action::name),
+            action: Some(job.recorded.action)
+                .filter(|action| *action != Action::Call)
+                .map(|it| it.to_string()),
             lacks_exit: !job.recorded.has_exit,
             plug: job.recorded.plug.clone(),
             power_commands: job.recorded.power_commands(),
@@ -148,7 +157,7 @@ impl ReplayRow {
     fn title(&self) -> String {
         let Some(agent) = &self.agent else { return self.name.clone() };
         let agent = agent.rsplit('/').next().unwrap_or(agent);
-        let Some(action) = self.action else { return format!("{} ({agent})", self.name) };
+        let Some(action) = &self.action else { return format!("{} ({agent})", self.name) };
         let plug = self.plug.as_ref().map(|plug| format!(" of plug {plug}")).unwrap_or_default();
         format!("{} ({agent}, {action}{plug})", self.name)
     }
@@ -159,22 +168,62 @@ pub(crate) struct ReplaySection {
     /// Its field in the JSON report.
     pub(crate) key: &'static str,
     pub(crate) json: serde_json::Value,
-    /// One sentence for the top of each report, or none.
-    pub(crate) answer: String,
-    pub(crate) exit: ExitKind,
+    /// `None` if nobody has asked for this judgement.
+    pub(crate) conclusion: Option<Conclusion>,
     pub(crate) text: String,
     /// Markup, in which all text is escaped already.
     pub(crate) html: String,
-    pub(crate) junit: Option<quick_junit::TestSuite>,
+    pub(crate) junit: Option<TestSuite>,
 }
 
-/// The result of a whole folder.
+/// The result of a whole folder. `show` reads it from the JSON report.
+#[derive(Deserialize)]
 pub(crate) struct ReplayReport {
+    #[serde(default)]
     folder: String,
     /// The gravest come first.
+    #[serde(rename = "actions", deserialize_with = "files::read_rows")]
     rows: Vec<ReplayRow>,
+    #[serde(default, rename = "seconds", deserialize_with = "files::read_seconds")]
     took: Duration,
+    #[serde(skip)]
     pub(crate) sections: Vec<ReplaySection>,
+}
+
+impl VerbResult for ReplayReport {
+    fn verb(&self) -> &str {
+        "replay"
+    }
+
+    /// The gravest of the rows and the sections is the headline, and the others follow as notes.
+    fn conclusion(&self) -> Conclusion {
+        let mut parts = vec![self.conclusion_of_rows()];
+        parts.extend(self.sections.iter().filter_map(|section| section.conclusion.clone()));
+        parts.sort_by_key(|part| part.answer);
+
+        let gravest = parts.remove(0);
+        gravest.with_notes(parts.into_iter().flat_map(|part| [part.headline].into_iter().chain(part.notes)))
+    }
+
+    fn details(&self, _: TermPainter) -> String {
+        text::details(self, terminal::width())
+    }
+
+    fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
+        files::json(self, conclusion)
+    }
+
+    fn junit(&self) -> Vec<TestSuite> {
+        files::junit(self)
+    }
+
+    fn took(&self) -> Option<Duration> {
+        Some(self.took)
+    }
+
+    fn html(&self, conclusion: &Conclusion) -> String {
+        html::render(self, conclusion)
+    }
 }
 
 impl ReplayReport {
@@ -187,44 +236,34 @@ impl ReplayReport {
         self.rows.iter().any(|row| row.has_failed)
     }
 
-    pub(crate) fn exit(&self) -> ExitKind {
-        self.answers().first().map_or(ExitKind::Untested, |(exit, _)| *exit)
-    }
-
-    /// Returns the answers of the rows and of each section. The one that decides comes first.
-    fn answers(&self) -> Vec<(ExitKind, String)> {
-        let mut answers = vec![self.answer_of_rows()];
-        answers.extend(self.sections.iter().map(|section| (section.exit, section.answer.clone())));
-        answers.retain(|(exit, answer)| *exit != ExitKind::Success || !answer.is_empty());
-        answers.sort_by_key(|(exit, _)| (*exit != ExitKind::Findings, *exit == ExitKind::Success));
-        answers
-    }
-
-    fn answer_of_rows(&self) -> (ExitKind, String) {
+    fn conclusion_of_rows(&self) -> Conclusion {
         let [lying, differing, unplayed, same] =
             [RowResult::Unsafe, RowResult::Differs, RowResult::NotReplayed, RowResult::AsRecorded]
                 .map(|result| self.rows.iter().filter(|row| row.result == result).count());
         let all = counted(lying + differing + unplayed + same, "action");
 
         if lying > 0 {
-            return (
-                ExitKind::Findings,
+            return Conclusion::new(
+                Answer::Failed,
                 format!("UNSAFE. {lying} of {all} reported success while the plug was on."),
             );
         }
         if differing > 0 {
             let rest =
                 if unplayed > 0 { format!(", and {unplayed} could not be replayed") } else { String::new() };
-            return (
-                ExitKind::Findings,
+            return Conclusion::new(
+                Answer::Failed,
                 format!("DIFFERS. {differing} of {all} did not match the recording{rest}."),
             );
         }
         if unplayed > 0 || same == 0 {
-            return (ExitKind::Untested, format!("UNDECIDED. {unplayed} of {all} could not be replayed."));
+            return Conclusion::new(
+                Answer::Undecided,
+                format!("UNDECIDED. {unplayed} of {all} could not be replayed."),
+            );
         }
         let exit = if self.rows.iter().any(|row| row.lacks_exit) { "" } else { " and exit code" };
-        (ExitKind::Success, format!("AS RECORDED. {all} had the same power commands{exit}."))
+        Conclusion::new(Answer::Passed, format!("AS RECORDED. {all} had the same power commands{exit}."))
     }
 
     fn replayed_rows(&self) -> impl Iterator<Item = &ReplayRow> {

@@ -178,7 +178,7 @@ mod tests {
             SourceCoverage { text: "a\nb\nc\nd\n".to_owned(), statements: Vec::new(), ..sample::source() };
         outcome.report.sources = vec![sample::source(), earlier];
         outcome.report.unreached = vec![sample::unreached(3, ReachGap::NeverRan)];
-        let page = html::render(&outcome);
+        let page = html::render(&outcome, &crate::report::answer::conclusion(&outcome));
         let at = |words: &str| page.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {page}"));
         let order = [
             r##"href="#source-0-3""##,

@@ -1,18 +1,19 @@
-//! Renders the outcome of a run for the terminal: the answer, the causes, an excerpt of the gravest finding
-//! that fails the run, and one line of counts. `fencelab show` and the page have all details.
+//! Renders the evidence of a run for the terminal: an excerpt of the gravest cause, the other causes, and one line
+//! of counts. The conclusion follows it. `fencelab show` and the page have all details.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use fencelab_suites::{Excuse, Finding, Report, Safety, SearchEnd, Suite};
+use fencelab_suites::{Excuse, Finding, Report, SearchEnd};
 
 use super::field_list::FieldList;
 use super::{answer, cause_list, differences, finding_text, source_share, table, unreached};
+use crate::conclusion::{Answer, Conclusion};
 use crate::outcome::{RunOutcome, completeness};
 use crate::terminal::{TermPainter, harmless, wrap_text};
 use crate::wording::counted_cases;
 
-/// The width of the answer and the causes in a log, which has no width of its own.
+/// The width of the causes in a log, which has no width of its own.
 const LOG_WIDTH: u16 = 100;
 
 /// How many lines of a dialogue are shown.
@@ -31,7 +32,23 @@ pub(crate) struct SummaryOptions<'a> {
     pub(crate) runs: &'a str,
 }
 
-/// Renders the report. `saved` has the path of each finding's transcript, by its id. `baseline`
+/// Returns the conclusion of a run, with the command that shows its gravest cause.
+pub(crate) fn conclusion(outcome: &RunOutcome, view: SummaryOptions<'_>) -> Conclusion {
+    let conclusion = answer::conclusion(outcome);
+    let gravest = outcome.failures().chain(outcome.unexpected()).flat_map(|(_, findings)| findings).next();
+    let next = match (gravest, view.show_command) {
+        (Some(finding), Some(show)) => Some(format!("To see the dialogue: {show} {}", finding.id)),
+        _ if view.verbose => None,
+        _ if !view.runs.is_empty() => Some("To see the dialogue, add --verbose.".to_owned()),
+        (None, Some(show)) if conclusion.answer != Answer::Passed && !outcome.report.cells.is_empty() => {
+            Some(format!("To see each check: {show} --verbose"))
+        }
+        _ => None,
+    };
+    conclusion.with_next(next)
+}
+
+/// Renders the evidence. `saved` has the path of each finding's transcript, by its id. `baseline`
 /// is the text of the comparison with a baseline.
 pub(crate) fn render(
     outcome: &RunOutcome,
@@ -40,57 +57,61 @@ pub(crate) fn render(
     view: SummaryOptions<'_>,
 ) -> String {
     let SummaryOptions { width, pen, verbose, .. } = view;
-    let report = &outcome.report;
     let narrow = SummaryOptions { width: width.or(Some(LOG_WIDTH)), ..view };
-    let failures = Vec::from_iter(outcome.failures().map(|(_, findings)| findings));
-
-    // One case that passes says nothing about the safety of an agent, and its own result comes first.
-    let is_search = report.trials.is_empty();
-    let mut verdicts = outcome.verdicts();
-    verdicts.retain(|verdict| verdict.safety < Safety::Undecided || is_search && has_played_cases(report));
     let mut causes = outcome.harmful_causes();
-    causes.retain(|findings| is_search || findings.iter().any(|finding| finding.expected.is_some()));
-
-    // The first line is not wrapped, so that `head -1` prints the whole answer.
-    let mut opening = answer::opening(outcome).map(|it| harmless(&it) + "\n").unwrap_or_default();
-    opening.extend(outcome.unconfirmed_danger().map(|it| wrap_text(it, 0, narrow.width) + "\n"));
-    // The dialogues of single cases can be hundreds of lines long.
-    if opening.is_empty() && verdicts.is_empty() && !view.runs.is_empty() {
-        opening = format!("Result: {}.\n", harmless(&outcome.headline().1));
-    }
+    let names_pair = has_several_pairs(outcome);
 
     let mut parts = vec![
-        opening,
-        answer::for_terminal(&verdicts, verbose, narrow.width, pen),
         view.runs.strip_suffix('\n').filter(|runs| runs.ends_with('\n')).unwrap_or(view.runs).to_owned(),
-        unreached::render(report, verbose, width, pen),
-        cause_list::render(&causes, narrow),
+        unreached::render(&outcome.report, verbose, width, pen),
     ];
-    if verbose || !is_search {
-        let of_each_cause = if is_search { 1 } else { usize::MAX };
-        let shown = if is_search { &causes } else { &failures };
-        let findings = shown.iter().flat_map(|findings| findings.iter().take(of_each_cause));
-        parts.extend(findings.map(|finding| in_full(finding, saved, view)));
-    } else if let Some(gravest) = failures.iter().flatten().next() {
-        parts.push(finding_text::render_briefly(gravest, narrow.width, pen));
-    }
-    if verbose && is_search {
+    if verbose {
+        parts.push(cause_list::render(&causes, names_pair, narrow));
+        parts
+            .extend(causes.iter().filter_map(|findings| findings.first()).map(|it| in_full(it, saved, view)));
         parts.push(table::render(outcome, width, pen));
+    } else {
+        causes.retain(|findings| findings.iter().any(|finding| needs_attention(finding)));
+        if let Some((_, gravest)) = outcome.failures().next() {
+            causes.retain(|findings| findings[0].cause != gravest[0].cause);
+            parts.push(finding_text::render_briefly(&gravest, names_pair, narrow.width, pen));
+        }
+        parts.push(cause_list::render(&causes, names_pair, narrow));
     }
     parts.push(differences::render(outcome, verbose, width, pen));
     if verbose {
         parts.push(table::checks(outcome, width));
+        parts.push(all_pairs(outcome, narrow.width));
     }
     parts.push(baseline.to_owned());
-    parts.push(table::notes(outcome, width, pen) + &closing(outcome, &failures.concat(), narrow));
+    parts.push(table::notes(outcome, verbose, width, pen) + &closing(outcome, narrow));
 
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
 }
 
-/// Returns whether a run has done more than to check recordings or to refuse its fault.
-fn has_played_cases(report: &Report) -> bool {
-    report.cells.iter().any(|cell| cell.suite != Suite::Regression && cell.cases > 0)
+/// Returns whether a finding fails the run, or is a warning that nobody has accepted yet.
+fn needs_attention(finding: &Finding) -> bool {
+    finding.expected.is_none() || matches!(finding.excuse, Some(Excuse::NewAgent | Excuse::NotPromised))
+}
+
+fn has_several_pairs(outcome: &RunOutcome) -> bool {
+    outcome.report.verdicts().len() > 1
+}
+
+/// Lists the answer of each agent on each device, unless the headline is the only one.
+fn all_pairs(outcome: &RunOutcome, width: Option<u16>) -> String {
+    let mut text = String::new();
+    if !has_several_pairs(outcome) {
+        return text;
+    }
+
+    for pair in answer::pair_answers(outcome) {
+        text += &Conclusion::new(pair.answer, pair.headline())
+            .with_notes(pair.notes)
+            .for_terminal(width, TermPainter::plain());
+    }
+    text
 }
 
 fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOptions<'_>) -> String {
@@ -103,21 +124,19 @@ fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOpti
     text
 }
 
-/// Renders how far the run got, and its totals.
-fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>) -> String {
+/// Renders how far the run got, and its totals. What needs no action is left to `--verbose`.
+fn closing(outcome: &RunOutcome, view: SummaryOptions<'_>) -> String {
     let report = &outcome.report;
-    let is_known = |finding: &&Finding| {
-        matches!(finding.excuse, Some(Excuse::Listed | Excuse::KnownBug | Excuse::LibraryBug))
-    };
-    let known = "Known bugs do not fail this run. To count them as failures, add --no-expected.";
+    let failures = Vec::from_iter(outcome.failures().flat_map(|(_, findings)| findings));
+    let is_cut_short = outcome.answer() != Answer::Passed
+        && report.coverage.iter().any(|coverage| coverage.played < coverage.planned);
     let has_real_time = report.coverage.iter().any(|coverage| !coverage.clock.real_time.is_empty());
     let sentences = [
-        report.findings().iter().any(is_known).then(|| known.to_owned()),
-        spoilt_confirmations(failures),
-        skipped_confirmations(failures),
-        source_share::sentences(report),
-        search_end(report),
-        completeness::describe_set(report),
+        spoilt_confirmations(&failures),
+        skipped_confirmations(&failures),
+        source_share::sentences(report).filter(|_| view.verbose),
+        search_end(report).filter(|_| view.verbose || is_cut_short),
+        completeness::describe_set(report).filter(|_| view.verbose || is_cut_short),
         completeness::describe_clock(report).filter(|_| view.verbose || has_real_time),
     ];
     let lines =
@@ -178,7 +197,7 @@ mod tests {
     use std::time::Duration;
 
     use fencelab_suites::{
-        BreachClass, CaseCoverage, ConditionBasis, Property, ReachGap, SourcePlace, Verdict,
+        BreachClass, CaseCoverage, ConditionBasis, Property, ReachGap, Safety, SourcePlace, Symptom, Verdict,
     };
     use fencelab_transcript::{Side, TranscriptEvent};
 
@@ -206,18 +225,13 @@ mod tests {
     const ERROR: &str = "where the device answers with an error";
 
     fn shown(outcome: &RunOutcome, verbose: bool) -> String {
-        render(
-            outcome,
-            &BTreeMap::new(),
-            "",
-            SummaryOptions {
-                width: Some(80),
-                pen: TermPainter::plain(),
-                verbose,
-                show_command: Some("fencelab show"),
-                runs: "",
-            },
-        )
+        let (width, pen) = (Some(80), TermPainter::plain());
+        let view = SummaryOptions { width, pen, verbose, show_command: Some("fencelab show"), runs: "" };
+        conclusion(outcome, view).after(&render(outcome, &BTreeMap::new(), "", view), width, pen)
+    }
+
+    fn headline(outcome: &RunOutcome) -> String {
+        answer::conclusion(outcome).headline
     }
 
     #[test]
@@ -225,22 +239,21 @@ mod tests {
         let many: Vec<&str> = [EXOTIC, ERROR, SILENCE].into_iter().chain([EXOTIC; 20]).collect();
         let text = shown(&outcome(&many), false);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
-        assert!(
-            ["UNSAFE", "00000002", "00000001", "00000000", "00000002 fails"].map(at).is_sorted(),
-            "{text}"
+        let order =
+            ["00000002 unsafe", "true state", "agent should", "again", "00000001", "00000000", "21 findings"];
+        assert!(order.map(at).is_sorted(), "{text}");
+        assert_eq!(
+            text.matches("00000002").count(),
+            2,
+            "the cause is shown once, and in the next command: {text}"
         );
-        for part in ["true state", "agent should", "again", "21 findings"] {
-            at(part);
-        }
-        assert!(at("To see one in full: fencelab show 00000002\n") > at("00000000"), "{text}");
         let lines: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
         assert!(lines <= 40, "{lines} lines: {text}");
         assert!(
-            text.ends_with(
-                "23 findings (3 causes). 0 checks passed and 1 failed; 40 cases in 0.0 s, seed 1\n"
-            ),
-            "{text}"
+            at("23 findings (3 causes). 0 checks passed and 1 failed; 40 cases in 0.0 s, seed 1\n")
+                < at("UNSAFE")
         );
+        assert!(text.ends_with("To see the dialogue: fencelab show 00000002\n"), "{text}");
     }
 
     #[test]
@@ -264,12 +277,44 @@ mod tests {
     #[test]
     fn only_the_complete_set_can_show_that_an_agent_is_safe() {
         let mut run = complete_run();
-        assert!(shown(&run, false).starts_with("fence_mine on acme/pdu: SAFE."));
+        assert!(headline(&run).starts_with("fence_mine on acme/pdu: SAFE."));
 
         run.report.coverage[0].narrowed = true;
-        let text = shown(&run, false).replace('\n', " ");
-        assert!(text.starts_with("fence_mine on acme/pdu: UNDECIDED."), "{text}");
-        assert!(text.contains("selected only some of the cases") && !text.contains("not finished"), "{text}");
+        assert_eq!(
+            headline(&run),
+            "fence_mine on acme/pdu: PASSED. No finding in the 40 cases that you chose."
+        );
+        assert_eq!((run.answer(), run.report.verdicts()[0].safety), (Answer::Passed, Safety::Undecided));
+    }
+
+    #[test]
+    fn a_whole_run_that_could_test_only_one_plug_is_undecided() {
+        let mut run = complete_run();
+        run.report.coverage[0].only_plug = Some("3".to_owned());
+
+        assert_eq!(run.answer(), Answer::Undecided);
+        assert!(headline(&run).starts_with("fence_mine on acme/pdu: UNDECIDED. Only plug 3"));
+    }
+
+    #[test]
+    fn a_run_that_fails_for_a_mild_finding_is_not_called_safe() {
+        let mut run = complete_run();
+        let untidy = Finding { symptom: Some(Symptom::OpenSession), ..sample::finding(4) };
+        run.report.cells = sample::outcome(Property::NoFalseOff.name(), vec![untidy]).report.cells;
+
+        assert_eq!(run.answer(), Answer::Failed);
+        assert!(
+            headline(&run).starts_with("fence_mine on acme/pdu: FAILED. It fences safely, but `off` leaves")
+        );
+    }
+
+    #[test]
+    fn a_stored_report_no_longer_passes_for_an_unsafe_known_bug() {
+        let mut stored = outcome(&[ERROR]);
+        stored.report.update_excuses(&|finding| finding.set_excuse(Excuse::KnownBug, None));
+        let text = json::render(&stored, &answer::conclusion(&stored)).unwrap();
+
+        assert_eq!(json::parse(text.as_bytes(), "r.json").unwrap().answer(), Answer::Failed);
     }
 
     #[test]
@@ -278,10 +323,10 @@ mod tests {
         let mut other = outcome(&[ERROR]).report.cells.remove(0);
         other.device = "acme/other".to_owned();
         run.report.cells.push(other);
-        assert_eq!(run.verdicts()[1].safety, Safety::Safe);
+        assert_eq!(run.report.verdicts()[1].safety, Safety::Safe);
 
         run.report.coverage[0].shared = 1;
-        assert_eq!(run.verdicts()[1].safety, Safety::Undecided);
+        assert_eq!(run.report.verdicts()[1].safety, Safety::Undecided);
     }
 
     #[test]
@@ -289,7 +334,9 @@ mod tests {
         let mut run = complete_run();
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
-        assert!(shown(&run, false).replace('\n', " ").contains("reported \"off\" (injected faults: stale)."));
+        assert!(
+            answer::conclusion(&run).notes.concat().contains("reported \"off\" (injected faults: stale).")
+        );
     }
 
     #[test]
@@ -305,13 +352,12 @@ mod tests {
     }
 
     #[test]
-    fn a_comparison_gives_its_answer_in_the_first_line() {
-        let text = shown(&sample::outcome("same-behaviour", vec![sample::finding(4)]), false);
+    fn a_comparison_judges_only_the_change() {
+        let worse = sample::outcome("same-behaviour", vec![sample::finding(4)]);
+        let same = sample::outcome("same-behaviour", Vec::new());
 
-        assert_eq!(
-            text.lines().next(),
-            Some("Compared with the earlier version: worse, with 1 new finding.")
-        );
+        assert_eq!(headline(&worse), "UNSAFE. Compared with the earlier version: worse, with 1 new finding.");
+        assert_eq!(headline(&same), "PASSED. Compared with the earlier version: no differences.");
     }
 
     #[test]
@@ -389,7 +435,7 @@ mod tests {
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = ["/opt/fence_mine:3 was changed, and never ran", "\nCheck on hardware", "\nBetter than"];
         assert!(
-            at("Compared with the earlier version: ") == 0
+            at("FAILED. Compared with the earlier version: ") > at("\nBetter than")
                 && order.map(at).is_sorted()
                 && !text.contains("agent should"),
             "{text}"
@@ -399,7 +445,7 @@ mod tests {
     #[test]
     fn only_a_run_that_observed_everything_says_that_all_holds() {
         let mut clean = outcome(&[]);
-        assert!(shown(&clean, false).contains("\nall passed. 1 check passed; "));
+        assert!(shown(&clean, false).starts_with("all passed. 1 check passed; "));
         assert!(!shown(&clean, false).contains('│') && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
@@ -408,7 +454,7 @@ mod tests {
         clean.report.fixed_set = true;
         coverage.time_left = Duration::from_secs(300);
         clean.report.coverage = vec![coverage];
-        let text = shown(&clean, false);
+        let text = shown(&clean, true);
         let unwrapped = text.replace('\n', " ");
         assert!(
             unwrapped
@@ -417,12 +463,17 @@ mod tests {
         );
         assert!(text.contains("\nno findings. "), "{text}");
         clean.report.coverage[0].played = 3;
-        assert!(!shown(&clean, false).contains("speed"), "three cases say nothing about the speed");
+        assert!(!shown(&clean, true).contains("speed"), "three cases say nothing about the speed");
 
         let mut excused = outcome(&[ERROR]);
         excused.report.mark_expected(&|_| Some("it is known".to_owned()));
+        assert_eq!(
+            headline(&excused),
+            "fence_mine on acme/pdu: PASSED. Nothing new was found, but you have accepted 1 unsafe cause."
+        );
         assert!(
-            excused.report.holds() && shown(&excused, false).contains("\nunsafe, with 1 expected finding. ")
+            shown(&excused, false).starts_with("1 expected finding. "),
+            "an accepted cause needs no action"
         );
     }
 
@@ -433,10 +484,14 @@ mod tests {
         whole.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
         let finding = &mut whole.report.cells[0].findings[0];
         (finding.place, finding.basis) = (Some(sample::place()), Some(ConditionBasis::Seen));
-        let text = json::render(&whole, crate::exit::ExitKind::Findings).unwrap();
+        let conclusion = answer::conclusion(&whole);
+        let text = json::render(&whole, &conclusion).unwrap();
         let again = json::parse(text.as_bytes(), "r.json").unwrap();
-        assert_eq!(json::render(&again, crate::exit::ExitKind::Findings).unwrap(), text);
-        assert_eq!(super::super::html::render(&again), super::super::html::render(&whole));
+        assert_eq!(json::render(&again, &answer::conclusion(&again)).unwrap(), text);
+        assert_eq!(
+            super::super::html::render(&again, &conclusion),
+            super::super::html::render(&whole, &conclusion)
+        );
 
         let merged = merge::merge(vec![again, whole], String::from("fencelab merge")).unwrap();
         let findings = merged.report.findings();

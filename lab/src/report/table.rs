@@ -4,7 +4,8 @@ use fencelab_suites::{ReportCell, Verdict};
 
 use super::grid::{GridColumn, GridRow, GridSquare};
 use super::{agent_label, similarities};
-use crate::outcome::{RunGrade, RunOutcome};
+use crate::conclusion::Answer;
+use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
 use crate::wording::{counted, counted_cases};
@@ -67,7 +68,7 @@ pub(crate) fn checks(outcome: &RunOutcome, width: Option<u16>) -> String {
 }
 
 /// Returns what could not be tested or observed, and the expected findings that are gone.
-pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) -> String {
+pub(crate) fn notes(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pen: TermPainter) -> String {
     let mut text = String::new();
     let mut note = |role: TextRole, title: &str, words: &str| {
         text += &format!(
@@ -76,13 +77,15 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
             wrap_untrusted(words, title.chars().count() + 1, width)
         );
     };
-    for library in outcome.libraries() {
+    // These facts help to understand a finding, but need no action.
+    let shows_facts = verbose || outcome.answer() != Answer::Passed;
+    for library in outcome.libraries().into_iter().filter(|_| shows_facts) {
         note(TextRole::Faint, "library:", &library);
     }
     for omitted in &outcome.report.omitted {
         note(TextRole::Odd, "not tested:", &format!("{} ({})", omitted.agents.join(", "), omitted.reason));
     }
-    // Outside a comparison, the first line of the report says this.
+    // Outside a comparison, the headline says this.
     if let Some(why) = outcome.report.nothing_to_test.as_ref().filter(|_| outcome.is_comparison()) {
         note(TextRole::Faint, "note:", why);
     }
@@ -93,7 +96,7 @@ pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) 
         note(TextRole::Bad, "problem:", trouble);
     }
     for coverage in &outcome.report.coverage {
-        if let Some(column) = &coverage.plugs_by {
+        if let Some(column) = coverage.plugs_by.as_ref().filter(|_| shows_facts) {
             let words = format!(
                 "{} on {} was called with the {column} of each plug",
                 coverage.agent, coverage.device
@@ -144,15 +147,11 @@ fn findings(outcome: &RunOutcome, row: &GridRow<'_>, columns: &[GridColumn]) -> 
     if all.is_empty() { String::from("none") } else { all.join(", ") }
 }
 
-/// Renders one line with the result of the run and its totals.
+/// Renders one line with the totals of the run.
 pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
     let report = &outcome.report;
-    let (grade, headline) = outcome.headline();
-    let role = match grade {
-        RunGrade::Good => TextRole::Good,
-        RunGrade::Partial => TextRole::Odd,
-        RunGrade::Bad => TextRole::Bad,
-    };
+    // The headline of a comparison has its tally.
+    let tally = if outcome.is_comparison() { String::new() } else { outcome.tally().1 + ". " };
     let count =
         |matches_cell: fn(&ReportCell) -> bool| report.cells.iter().filter(|cell| matches_cell(cell)).count();
     let has_failed =
@@ -170,14 +169,14 @@ pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
         }
     }
 
-    format!(
-        "{}. {}; {} in {:.1} s, seed {}\n",
-        pen.paint(role, headline),
+    let line = format!(
+        "{tally}{}; {} in {:.1} s, seed {}",
         similarities::join(&counts, "and"),
         counted_cases(report.cases()),
         report.took.as_secs_f64(),
         report.seed
-    )
+    );
+    pen.paint(TextRole::Faint, line) + "\n"
 }
 
 /// Returns whether the findings of a cell are only improvements and changes.

@@ -6,13 +6,13 @@ use super::figures::{FIGURES, FigureKind, MARGIN};
 use super::file::{BenchRow, SeriesClock, TimingFile};
 use super::summary;
 use super::verdict::SpeedVerdict;
-use crate::exit::ExitKind;
+use crate::conclusion::Conclusion;
 use crate::report::envelope::{Envelope, ReportKind};
 use crate::report::history::HistoryEntry;
 use crate::report::junit_file;
 
-pub(crate) fn json(timings: &TimingFile, exit: ExitKind) -> Envelope<'_, TimingFile> {
-    Envelope::new(ReportKind::BenchAgent, exit, summary::answer(timings), timings)
+pub(crate) fn json<'a>(timings: &'a TimingFile, conclusion: &'a Conclusion) -> Envelope<'a, TimingFile> {
+    Envelope::new(ReportKind::BenchAgent, conclusion, timings)
 }
 
 pub(crate) fn junit(timings: &TimingFile) -> TestSuite {
@@ -32,10 +32,7 @@ fn status(row: &BenchRow) -> TestCaseStatus {
         junit_file::failure()
     } else if row.is_open() {
         junit_file::error()
-    } else if verdict == Some(SpeedVerdict::NotCompared)
-        || row.is_hidden_by_noise()
-        || !row.series.is_complete()
-    {
+    } else if verdict == Some(SpeedVerdict::NotCompared) || !row.series.is_complete() {
         TestCaseStatus::skipped()
     } else {
         TestCaseStatus::success()

@@ -6,7 +6,8 @@ use fencelab_base::input::InputKind;
 use fencelab_fabric::bench::median;
 use fencelab_suites::Action;
 use fencelab_suites::stopwatch::{Room, RunTiming};
-use serde::{Deserialize, Serialize};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use super::figures::BenchFigure;
@@ -24,7 +25,7 @@ pub(crate) struct TimingFile {
     #[serde(skip_serializing)]
     format: String,
     /// The gravest verdict of the rows, if they were compared.
-    #[serde(skip_deserializing)]
+    #[serde(default, deserialize_with = "if_readable")]
     pub(super) verdict: Option<SpeedVerdict>,
     /// The action of the first row, and in format 1.0 of all rows.
     pub(crate) action: String,
@@ -42,7 +43,7 @@ pub(crate) struct BenchRow {
     #[serde(flatten)]
     pub(super) series: RunSeries,
     pub(super) against: Option<RunSeries>,
-    #[serde(skip_deserializing)]
+    #[serde(default, deserialize_with = "if_readable")]
     pub(super) comparison: Option<RowComparison>,
     #[serde(skip_deserializing)]
     pub(super) room: Option<Room>,
@@ -80,6 +81,11 @@ pub(super) struct RunSeries {
     /// Whether that failure is a success without any off.
     #[serde(skip)]
     pub(super) was_never_off: bool,
+}
+
+/// Reads a verdict if this version knows its form. A baseline needs only its figures, so it must open anyway.
+fn if_readable<'de, D: Deserializer<'de>, T: DeserializeOwned>(stored: D) -> Result<Option<T>, D::Error> {
+    Ok(T::deserialize(Value::deserialize(stored)?).ok())
 }
 
 impl TimingFile {
@@ -131,6 +137,10 @@ impl TimingFile {
             row.comparison = Some(RowComparison::new(SpeedVerdict::Undecided, why));
         }
         Self::new(self.rows)
+    }
+
+    pub(crate) fn is_compared(&self) -> bool {
+        self.verdict.is_some()
     }
 
     pub(crate) fn has_virtual_time(&self) -> bool {

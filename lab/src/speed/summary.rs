@@ -1,26 +1,30 @@
-//! The answer of a measurement, its exit code, and the notes on each row.
+//! The conclusion of a measurement, and the notes on each row.
 
 use fencelab_suites::stopwatch::{Room, RoomLimit};
 
 use super::figures::ANSWER_TIME;
 use super::file::{BenchRow, SeriesClock, TimingFile, tightest};
 use super::verdict::{ROUNDS_MIN, SpeedVerdict};
-use crate::exit::ExitKind;
+use crate::conclusion::{Answer, Conclusion};
 use crate::wording::counted;
 
 /// Pacemaker's default of `stonith-timeout`, in seconds.
 const PACEMAKER_TIMEOUT_S: f64 = 60.0;
 
-pub(crate) fn exit(timings: &TimingFile, was_stopped: bool) -> ExitKind {
-    let rows = &timings.rows;
-    if timings.verdict == Some(SpeedVerdict::Worse) || rows.iter().any(BenchRow::has_no_room) {
-        return ExitKind::Findings;
+/// Answers what was asked: the comparison and the room, or else the longest time. The gravest answer is the headline.
+pub(crate) fn conclusion(timings: &TimingFile, was_stopped: bool) -> Conclusion {
+    let mut parts =
+        Vec::from_iter([comparison(timings), least_room(timings), open_room(timings)].into_iter().flatten());
+    if parts.is_empty() || !timings.rows.iter().any(|row| row.series.is_complete()) {
+        parts.push(longest_time(timings));
+    }
+    if was_stopped {
+        parts.push((Answer::Undecided, "Speed: UNDECIDED. The measurement was interrupted.".to_owned()));
     }
 
-    let is_open = timings.verdict == Some(SpeedVerdict::NotCompared)
-        || rows.iter().any(BenchRow::is_open)
-        || !rows.iter().any(|row| row.series.is_complete());
-    if was_stopped || is_open { ExitKind::Untested } else { ExitKind::Success }
+    parts.sort_by_key(|(answer, _)| *answer);
+    let (answer, headline) = parts.remove(0);
+    Conclusion::new(answer, headline).with_notes(parts.into_iter().map(|(_, text)| text))
 }
 
 /// Returns whether an action could not be measured, as when its agent has failed.
@@ -28,57 +32,56 @@ pub(crate) fn has_failed_row(timings: &TimingFile) -> bool {
     timings.rows.iter().any(|row| !row.series.is_complete())
 }
 
-/// Returns the answer to what was asked: the comparison, the room, or else the longest time.
-pub(crate) fn answer(timings: &TimingFile) -> String {
-    let sentences = Vec::from_iter(comparison(timings).into_iter().chain(least_room(timings)));
-    if !sentences.is_empty() {
-        return sentences.join(" ");
-    }
-
-    let times = timings.rows.iter().filter_map(|row| Some((row, row.series.median(&ANSWER_TIME)?)));
-    match times.max_by(|left, right| left.1.total_cmp(&right.1)) {
-        None => "Speed: nothing could be measured.".to_owned(),
+fn longest_time(timings: &TimingFile) -> (Answer, String) {
+    let complete = timings.rows.iter().filter(|row| row.series.is_complete());
+    let times = complete.filter_map(|row| Some((row, row.series.median(&ANSWER_TIME)?)));
+    let sentence = match times.max_by(|left, right| left.1.total_cmp(&right.1)) {
+        None => return (Answer::Undecided, "Speed: UNDECIDED. Nothing could be measured.".to_owned()),
         Some((row, said)) if timings.rows.len() == 1 => format!("Speed: {} takes {said:.2} s.", row.title()),
         Some((row, said)) => format!("Speed: the slowest is {}, which takes {said:.2} s.", row.title()),
-    }
+    };
+    (Answer::Passed, sentence)
 }
 
-fn comparison(timings: &TimingFile) -> Option<String> {
+fn comparison(timings: &TimingFile) -> Option<(Answer, String)> {
     let verdict = timings.verdict?;
+    let all = counted(timings.rows.len(), "action");
     let unsafe_rows = timings.rows.iter().filter(|row| row.has_become_unsafe()).count();
     if unsafe_rows > 0 {
-        let all = counted(timings.rows.len(), "action");
-        return Some(format!(
-            "Speed: UNSAFE in {unsafe_rows} of {all}. The agent no longer waits until the plug is off."
+        let what = "The agent no longer waits until the plug is off.";
+        return Some((Answer::Failed, format!("Speed: UNSAFE in {unsafe_rows} of {all}. {what}")));
+    }
+
+    let answer = match verdict {
+        SpeedVerdict::Worse => Answer::Failed,
+        SpeedVerdict::Undecided | SpeedVerdict::NotCompared => Answer::Undecided,
+        SpeedVerdict::Better | SpeedVerdict::Same => Answer::Passed,
+    };
+    let count = timings.rows.iter().filter(|row| row.verdict() == Some(verdict)).count();
+    Some((answer, format!("Speed: {} in {count} of {all}.", verdict.label().to_uppercase())))
+}
+
+fn least_room(timings: &TimingFile) -> Option<(Answer, String)> {
+    let rooms = timings.rows.iter().filter_map(|row| Some((row, tightest(row.room.as_ref()?))));
+    let (row, room) = rooms.min_by(|left, right| left.1.factor.total_cmp(&right.1.factor))?;
+    let title = row.title();
+    if row.has_no_room() {
+        return Some((
+            Answer::Failed,
+            format!("Room: NONE. {title} fails on the device at its normal speed."),
         ));
     }
 
-    let count = timings.rows.iter().filter(|row| row.verdict() == Some(verdict)).count();
-    Some(format!(
-        "Speed: {} in {count} of {}.",
-        verdict.label().to_uppercase(),
-        counted(timings.rows.len(), "action")
+    let factor = factor(room);
+    Some((
+        Answer::Passed,
+        format!("Room: the device may take {factor} times as long. Beyond that, {title} fails."),
     ))
 }
 
-fn least_room(timings: &TimingFile) -> Option<String> {
+fn open_room(timings: &TimingFile) -> Option<(Answer, String)> {
     let open = timings.rows.iter().filter(|row| row.room_undecided.is_some()).count();
-    let caveat = format!("UNDECIDED for {}.", counted(open, "action"));
-    let rooms = timings.rows.iter().filter_map(|row| Some((row, tightest(row.room.as_ref()?))));
-    let Some((row, room)) = rooms.min_by(|left, right| left.1.factor.total_cmp(&right.1.factor)) else {
-        return (open > 0).then(|| format!("Room: {caveat}"));
-    };
-
-    let sentence = if row.has_no_room() {
-        format!("Room: NONE. {} fails on the device at its normal speed.", row.title())
-    } else {
-        format!(
-            "Room: the device may take {} times as long. Beyond that, {} fails.",
-            factor(room),
-            row.title()
-        )
-    };
-    Some(if open > 0 { format!("{sentence} {caveat}") } else { sentence })
+    (open > 0).then(|| (Answer::Undecided, format!("Room: UNDECIDED for {}.", counted(open, "action"))))
 }
 
 /// Rounds down, so that no room is promised that was not seen.

@@ -1,7 +1,7 @@
 //! Decides whether the runs of an agent are worse than those that they are compared with.
 
 use fencelab_fabric::bench::RatioInterval;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::figures::{self, BenchFigure, FigureKind};
 use super::file::{BenchRow, RunSeries, SeriesClock};
@@ -13,7 +13,7 @@ pub(super) const ROUNDS_MIN: usize = 6;
 pub(super) const RESOLUTION: f64 = 0.001;
 
 /// The result of a comparison. The one that matters most sorts first.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum SpeedVerdict {
     Worse,
@@ -37,7 +37,7 @@ impl SpeedVerdict {
 }
 
 /// The verdict of a row, and what has led to it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 pub(super) struct RowComparison {
     pub(super) verdict: SpeedVerdict,
     pub(super) reasons: Vec<String>,
@@ -77,8 +77,7 @@ impl BenchRow {
         RowComparison { verdict, reasons }
     }
 
-    /// Returns whether it is undecided only because real time is inexact. That is usual on a shared machine,
-    /// and fails no job.
+    /// Returns whether it is undecided only because real time is inexact. That is usual on a shared machine.
     pub(super) fn is_hidden_by_noise(&self) -> bool {
         self.verdict() == Some(SpeedVerdict::Undecided) && self.is_in_real_time()
     }
@@ -90,8 +89,7 @@ impl BenchRow {
 
     /// Returns whether the comparison or the search for room could not be made.
     pub(super) fn is_open(&self) -> bool {
-        self.room_undecided.is_some()
-            || self.verdict() == Some(SpeedVerdict::Undecided) && !self.is_hidden_by_noise()
+        self.room_undecided.is_some() || self.verdict() == Some(SpeedVerdict::Undecided)
     }
 
     /// Returns the runs to compare with, or the result if it does not depend on figures.

@@ -4,6 +4,7 @@ mod built_in;
 mod contact;
 mod probe;
 mod rehearsal;
+mod result;
 mod watch;
 
 use std::cell::LazyCell;
@@ -11,18 +12,19 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use fencelab_check::{CheckAnswer, CheckInput, CheckReport, CheckVerdict, InputReader, ProbeHost, Rehearser};
+use fencelab_check::{CheckInput, InputReader, ProbeHost, Rehearser};
 use fencelab_exec::library;
 use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
 
 pub(super) use self::rehearsal::find_models;
+use self::result::CheckResult;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::report::check as page;
-use crate::report::envelope::{Envelope, ReportKind};
+use crate::report::publish::ReportOptions;
 use crate::scratch::ScratchFolder;
-use crate::{output, signals};
+use crate::signals;
+use crate::terminal::{ColorChoice, TermPainter};
 
 /// Unpacking a file of this size takes some seconds, so the user is told.
 const LARGE_FILE_BYTES: u64 = 16 << 20;
@@ -46,12 +48,8 @@ pub(crate) struct CheckArgs {
     /// colon accepts only the findings about that node or device, as in `fence-race:n1`. The option can be repeated.
     #[arg(long, value_name = "KIND[:NAME]")]
     accept: Vec<fencelab_check::Acceptance>,
-    /// Write the result as JSON. Without a file, it is printed instead of the text.
-    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
-    json: Option<PathBuf>,
-    /// Write the result as an HTML page with a diagram.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    #[command(flatten)]
+    reports: ReportOptions,
     /// Ask the real devices for the state of each node, with the configured agents. Nothing is switched.
     ///
     /// The probe runs the programs and contacts the hosts that the configuration names, so use it only with a configuration that you trust.
@@ -64,16 +62,8 @@ pub(crate) struct CheckArgs {
     corpus: CorpusArgs,
 }
 
-/// The JSON of a check, which begins with its answer.
-#[derive(serde::Serialize)]
-struct JsonReport<'a> {
-    answer: CheckAnswer,
-    #[serde(flatten)]
-    report: &'a CheckReport,
-}
-
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
-    args.json.iter().chain(&args.html).try_for_each(|path| output::check_writable(path, true))?;
+    args.reports.check()?;
     let source = source_of(&args.files);
     let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     let corpus = args.corpus.all()?;
@@ -98,25 +88,8 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }
 
-    let exit = match report.verdict {
-        CheckVerdict::Passed => ExitKind::Success,
-        CheckVerdict::Failed => ExitKind::Findings,
-        CheckVerdict::Unknown => ExitKind::Untested,
-    };
-
-    // Each output is tried, even if an earlier one fails.
-    let answered = JsonReport { answer: report.answer(), report: &report };
-    let json = Envelope::around_answer(ReportKind::Check, exit, &answered).render_ascii()?;
-    let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
-    let prints_json = args.json.is_some() && json_file.is_none();
-    let printed = output::to_stdout(if prints_json { json.clone() } else { report.to_string() }.as_bytes());
-    let json_saved = json_file.map_or(Ok(()), |path| output::to_file(path, json.as_bytes()));
-    let html_saved = match &args.html {
-        Some(path) => output::to_file(path, page::html(&source, &report).as_bytes()),
-        None => Ok(()),
-    };
-    printed.and(json_saved).and(html_saved)?;
-    Ok(exit)
+    let result = CheckResult { source: &source, report: &report };
+    args.reports.publish(&result, TermPainter::stdout(ColorChoice::default()))
 }
 
 /// Returns the name of all input in messages.

@@ -6,9 +6,9 @@ use clap::Args;
 
 use crate::compare::compare;
 use crate::exit::{ExitKind, VerbError};
-use crate::output;
+use crate::report::publish::ReportOptions;
 use crate::report::{compare as render, json};
-use crate::terminal::{self, ColorChoice, TermPainter};
+use crate::terminal::{ColorChoice, TermPainter};
 
 /// Options of `compare`.
 #[derive(Args, Debug)]
@@ -30,35 +30,20 @@ pub(crate) struct CompareArgs {
     /// the names may differ, for example to compare two versions of an agent or two firmware versions of a device.
     #[arg(value_name = "NEW.json")]
     new: PathBuf,
-    /// Write the comparison as a web page to this file.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
-    /// Write the comparison as JSON to this file (docs/reference/reports.md).
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[command(flatten)]
+    reports: ReportOptions,
     /// When to use colours.
     #[arg(long, value_enum, default_value_t)]
     color: ColorChoice,
 }
 
 pub(crate) fn run(args: CompareArgs) -> Result<ExitKind, VerbError> {
-    for path in [&args.html, &args.json].into_iter().flatten() {
-        output::check_writable(path, true)?;
-    }
+    args.reports.check()?;
     let sides = render::ComparedReports {
         old: (args.old.display().to_string(), json::load(&args.old)?),
         new: (args.new.display().to_string(), json::load(&args.new)?),
     };
     let ((_, old), (_, new)) = (&sides.old, &sides.new);
-    let comparison = compare(old, new);
-    output::to_stdout(
-        render::terminal(&sides, &comparison, terminal::width(), TermPainter::stdout(args.color)).as_bytes(),
-    )?;
-    if let Some(path) = &args.json {
-        output::to_file(path, render::json(&sides, &comparison)?.as_bytes())?;
-    }
-    if let Some(path) = &args.html {
-        output::to_file(path, render::html(&sides, &comparison).as_bytes())?;
-    }
-    Ok(comparison.exit())
+    let result = render::CompareResult { sides: &sides, comparison: compare(old, new) };
+    args.reports.publish(&result, TermPainter::stdout(args.color))
 }

@@ -91,7 +91,7 @@ impl DemoRun {
         self.title(4, "Test the agent's `off` action while the copy reports an unknown state.")?;
         self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings], Excerpt::Nothing).await?;
         let outcome = report::json::load(&folder.join("report.json"))?;
-        let verdicts = outcome.verdicts();
+        let verdicts = outcome.report.verdicts();
         let Some((finding, verdict)) = planted_bug(&outcome).zip(verdicts.first()) else {
             let words = format!(
                 "the test missed the bug in the sample agent; please report this, and attach {}",
@@ -107,7 +107,7 @@ impl DemoRun {
         }
 
         let width = Some(commands::output_width());
-        let answer = report::answer::for_terminal(&verdicts, false, width, self.pen);
+        let answer = report::answer::conclusion(&outcome).for_terminal(width, self.pen);
         let evidence = report::finding_text::render_main_lines(&finding, width, self.pen);
         format!("{answer}\n{evidence}").lines().try_for_each(commands::print_line)?;
         self.conclude(&finding, verdict.rating)

@@ -11,7 +11,7 @@ use fencelab_check::{CheckInput, CheckReport, ClusterWiring};
 use fencelab_devices::fault::Fault;
 use fencelab_drill::{
     Cable, Drill, DrillError, DrillReport, DrillRequest, DrillVerdict, EventKind, ModelChoice,
-    ScenarioChoice, ScenarioVerdict, SetupOptions,
+    ScenarioChoice, SetupOptions,
 };
 use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
@@ -21,8 +21,10 @@ use super::check;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::drill as pages;
-use crate::report::envelope::{Envelope, ReportKind};
-use crate::{output, signals};
+use crate::report::drill::result::is_complete;
+use crate::report::publish::ReportOptions;
+use crate::signals;
+use crate::terminal::{ColorChoice, TermPainter};
 
 /// The folder in which each drill gets a folder for its logs.
 const LOGS: &str = "drill-logs";
@@ -82,15 +84,8 @@ pub(crate) struct DrillArgs {
     /// Keep the logs of the nodes in this new folder. The default is a new folder in drill-logs.
     #[arg(long, value_name = "DIR")]
     logs: Option<PathBuf>,
-    /// Write the result as JSON. With `-`, print the JSON instead of the text report.
-    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
-    json: Option<PathBuf>,
-    /// Write the result as an HTML page with a timeline for each node.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
-    /// Write the result as JUnit.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    #[command(flatten)]
+    reports: ReportOptions,
     #[command(flatten)]
     corpus: CorpusArgs,
 }
@@ -103,10 +98,7 @@ impl From<DrillError> for VerbError {
 }
 
 pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
-    [&args.json, &args.html, &args.junit]
-        .into_iter()
-        .flatten()
-        .try_for_each(|path| output::check_writable(path, true))?;
+    args.reports.check()?;
     let baseline = args.baseline.as_deref().map(pages::read).transpose()?;
     let source = check::source_of(&args.files);
     let input = check::read_files(&args.files, None, &source).or_exit(ExitKind::Input)?;
@@ -122,8 +114,7 @@ pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
     }
     report.regressions = baseline.map(|baseline| fencelab_drill::compare(&baseline, &report));
 
-    save(args, &report)?;
-    Ok(exit_kind(&report))
+    publish(args, &report)
 }
 
 /// Checks a configuration, and finds out which outlet powers which node.
@@ -242,42 +233,22 @@ fn play(drill: &Drill, request: &DrillRequest) -> Result<DrillReport, VerbError>
     }
 }
 
-/// Prints the report and writes its files. Each output is tried, even if an earlier one fails.
-fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
-    let json = Envelope::around_answer(ReportKind::Drill, exit_kind(report), report).render_ascii()?;
-    let mut json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
-    let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
-    if let Some(path) = json_file.take_if(|path| !is_complete(report) && is_baseline(args, path)) {
+/// Prints the report and writes its files. An incomplete drill does not replace its own baseline.
+fn publish(args: &DrillArgs, report: &DrillReport) -> Result<ExitKind, VerbError> {
+    let mut reports = args.reports.clone();
+    if let Some(path) =
+        args.reports.json_file().filter(|path| !is_complete(report) && is_baseline(args, path))
+    {
         eprintln!(
             "The drill is incomplete, so the baseline {} was not overwritten.",
             harmless(&path.display().to_string())
         );
+        reports.json = None;
     }
-
-    let results = [
-        Some(output::to_stdout(text.as_bytes())),
-        json_file.map(|path| output::to_file(path, json.as_bytes())),
-        args.html.as_ref().map(|path| output::to_file(path, pages::html(report).as_bytes())),
-        args.junit.as_ref().map(|path| output::to_file(path, pages::junit(report)?.as_bytes())),
-    ];
-    results.into_iter().flatten().collect()
+    reports.publish(report, TermPainter::stdout(ColorChoice::default()))
 }
 
 fn is_baseline(args: &DrillArgs, path: &Path) -> bool {
     let baseline = args.baseline.as_ref().and_then(|baseline| baseline.canonicalize().ok());
     baseline.is_some() && baseline == path.canonicalize().ok()
-}
-
-fn is_complete(report: &DrillReport) -> bool {
-    !report.scenarios.is_empty()
-        && report.scenarios.iter().all(|scenario| scenario.verdict != ScenarioVerdict::NotDrilled)
-}
-
-fn exit_kind(report: &DrillReport) -> ExitKind {
-    match (report.verdict, report.regressions.as_deref()) {
-        (_, Some([_, ..])) | (DrillVerdict::Fails, None) => ExitKind::Findings,
-        (DrillVerdict::Survives, _) => ExitKind::Success,
-        (DrillVerdict::Fails, Some([])) if is_complete(report) => ExitKind::Success,
-        (DrillVerdict::Fails | DrillVerdict::NotDrilled, _) => ExitKind::Untested,
-    }
 }

@@ -99,7 +99,7 @@ pub(crate) struct EmulateArgs {
     /// The serial numbers that the devices report, in the order of the devices.
     #[arg(long, value_name = "SERIAL", value_delimiter = ',')]
     serial: Vec<String>,
-    /// Inject a fault, for example 'drop@from-device,status,first=2'. `fencelab list` shows all faults.
+    /// Inject a fault, for example 'drop@from-device,status,first=2'. `fencelab list faults` shows all faults.
     #[arg(long, value_name = "EXPR", value_parser = parse_faults)]
     fault: Vec<FaultList>,
     /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page

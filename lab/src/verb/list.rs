@@ -15,11 +15,12 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 use crate::terminal::{harmless, width, wrap_text};
 use crate::text_table::TextTable;
+use crate::wording::counted;
 
 /// Options of `list`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  fencelab list                 # everything
+  fencelab list                 # the names of the devices
   fencelab list faults          # one part: devices, agents or faults
   fencelab list agents          # which agents can be tested here, and what the others lack
   fencelab list agents ipmi     # also runs these agents once, to show their clock
@@ -44,6 +45,10 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
     let folders = args.corpus.all()?.folders().or_exit(ExitKind::Input)?;
     let all: Vec<DeviceSummary> =
         folders.iter().map(DeviceSummary::read).collect::<Result<_, _>>().or_exit(ExitKind::Input)?;
+    if args.words.is_empty() && !args.json {
+        output::to_stdout(overview(&all).as_bytes())?;
+        return Ok(ExitKind::Success);
+    }
     let mut names = agents::names(&all);
 
     let filter = RowFilter::new(&args.words);
@@ -59,8 +64,8 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
             Some(ListSection::Faults) => "fault",
             None => "device, agent or fault",
         };
-        let words =
-            format!("no {what} matches `{}`; `fencelab list` shows all of them", filter.words.join(" "));
+        let list = if filter.part.is_some() { format!("list {what}s") } else { "list".to_owned() };
+        let words = format!("no {what} matches `{}`; see `fencelab {list}`", filter.words.join(" "));
         return Err(VerbError::new(ExitKind::Input, words));
     }
     let mut agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();
@@ -102,6 +107,23 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
     output::to_stdout(parts.join("\n").as_bytes())?;
     Ok(ExitKind::Success)
 }
+
+/// Names all devices in one paragraph, and says how to list the rest.
+fn overview(devices: &[DeviceSummary]) -> String {
+    /// A log has no width of its own.
+    const LOG_WIDTH: u16 = 100;
+
+    let ids = Vec::from_iter(devices.iter().map(|device| harmless(&device.id))).join(" ");
+    let count = counted(devices.len(), "emulated device");
+    format!("{}\n\n{count}. {MORE}", wrap_text(&ids, 0, width().or(Some(LOG_WIDTH))))
+}
+
+const MORE: &str = "To see more:
+  fencelab list apc       whatever matches a word, such as a vendor or a device
+  fencelab list devices   each device with its model, protocols and agents
+  fencelab list agents    the agents that can be tested here
+  fencelab list faults    the faults that can be injected
+";
 
 /// One of the three tables that `list` prints.
 #[derive(Clone, Copy, Eq, PartialEq)]

@@ -33,7 +33,5 @@ pub(crate) fn run(args: MergeArgs) -> Result<ExitKind, VerbError> {
     let Some(outcome) = merge::merge(outcomes, suite_run::command_line()) else {
         return Err(VerbError::new(ExitKind::Usage, "name the reports to merge"));
     };
-    let exit = suite_run::verdict(&outcome.report);
-    suite_run::publish(&outcome, exit, None, "", &args.reports)?;
-    Ok(exit)
+    suite_run::publish(&outcome, None, None, "", &args.reports)
 }

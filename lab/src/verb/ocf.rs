@@ -14,9 +14,10 @@ use fencelab_suites::model::expected::matches_pattern;
 use indicatif::ProgressBar;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::report::ocf as report;
-use crate::terminal::print_notice;
-use crate::{output, signals};
+use crate::report::ocf::OcfResult;
+use crate::report::publish::ReportOptions;
+use crate::signals;
+use crate::terminal::{ColorChoice, TermPainter, print_notice};
 
 /// Options of `ocf`.
 #[derive(clap::Args, Debug)]
@@ -69,15 +70,8 @@ pub(crate) struct OcfArgs {
     /// A file of known findings, which are shown but do not fail the run.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
-    /// Write a JUnit report to this file.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
-    /// Write the report as an HTML page to this file.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
-    /// Write the report as JSON to this file.
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[command(flatten)]
+    reports: ReportOptions,
     #[arg(long, hide = true)]
     inside: bool,
 }
@@ -126,8 +120,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
         Some(path) => expected::read(path).or_exit(ExitKind::Input)?,
         None => ExpectedFindings::default(),
     };
-    let files = [&args.json, &args.junit, &args.html];
-    files.into_iter().flatten().try_for_each(|path| output::check_writable(path, true))?;
+    args.reports.check()?;
     if !nix::unistd::geteuid().is_root() {
         return Err(VerbError::new(
             ExitKind::Untested,
@@ -179,16 +172,5 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
     if args.steps.is_empty() {
         notices.into_iter().for_each(print_notice);
     }
-    output::line(report::text(&outcomes))?;
-    for (path, content) in files.into_iter().zip([
-        report::json(seed, &outcomes)?,
-        report::junit(&outcomes)?,
-        report::page(seed, &outcomes),
-    ]) {
-        if let Some(path) = path {
-            output::to_file(path, content.as_bytes())?;
-        }
-    }
-    let (exit, _) = report::verdict(&outcomes);
-    Ok(exit)
+    args.reports.publish(&OcfResult::new(seed, outcomes), TermPainter::stdout(ColorChoice::default()))
 }

@@ -13,8 +13,9 @@ use fencelab_suites::StopHandle;
 use indicatif::{ProgressBar, ProgressIterator};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::report::quorum::{self as report, QuorumStage};
-use crate::terminal::print_notice;
+use crate::report::publish::{ReportOptions, VerbResult};
+use crate::report::quorum::{self as report, QuorumResult, QuorumStage};
+use crate::terminal::{ColorChoice, TermPainter, print_notice};
 use crate::{output, signals};
 
 /// The search ends after this many findings, and shows the shortest.
@@ -25,7 +26,7 @@ const FINDINGS_MAX: usize = 50;
 #[command(after_help = "Examples:\n  fencelab quorum corosync.conf --split 1,2/3\n  \
     fencelab quorum corosync.conf --lose-arbiter 1 --split 1/2\n  \
     fencelab quorum corosync.conf --down 4 --wait --down 3 --up 3,4 --svg steps.svg\n  fencelab quorum corosync.conf --search\n\n\
-    The exit code is 1 if two partitions can be quorate at the same time.")]
+    The exit code is 1 if two partitions can be quorate at the same time. Without a file, --json prints one line for each step.")]
 pub(crate) struct QuorumArgs {
     /// The corosync.conf.
     file: PathBuf,
@@ -38,14 +39,14 @@ pub(crate) struct QuorumArgs {
     /// Draw the steps into this file.
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
-    /// Print one line of JSON for each step.
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    reports: ReportOptions,
     #[command(flatten)]
     steps: steps::StepArgs,
 }
 
 pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
+    args.reports.check()?;
     let text = fencelab_host::file::text(&args.file).or_exit(ExitKind::Input)?;
     let setup = ConfSection::parse(&text)
         .and_then(|file| SimulationSetup::from_conf(&file))
@@ -78,15 +79,18 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
             .filter_map(|(seed, start)| find_split_brain(&setup, start, seed));
         match findings.take(FINDINGS_MAX).min_by_key(Vec::len) {
             Some(steps) => drop(take_steps(steps)?),
-            None if stop.is_requested() => return Ok(ExitKind::Untested),
+            None if stop.is_requested() => {}
             None => print_notice(format!("none of {count} random sequences leaves two partitions quorate")),
         }
     }
     if let Some(path) = &args.svg {
         output::to_file(path, report::picture(&setup.rules, &stages).as_bytes())?;
     }
-    for stage in &stages {
-        output::line(if args.json { report::json(stage) } else { report::text(&setup.rules, stage) })?;
+
+    let result = QuorumResult { rules: &setup.rules, stages: &stages, is_interrupted: stop.is_requested() };
+    if args.reports.json.is_some() && args.reports.json_file().is_none() {
+        stages.iter().try_for_each(|stage| output::line(report::json(stage)))?;
+        return args.reports.write_files(&result).map(|()| result.conclusion().exit());
     }
-    Ok(if stages.iter().any(QuorumStage::has_split_brain) { ExitKind::Findings } else { ExitKind::Success })
+    args.reports.publish(&result, TermPainter::stdout(ColorChoice::default()))
 }

@@ -96,8 +96,7 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
     refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     if !args.over.transport.is_empty() {
         if args.folder.is_given() {
-            let words = "--transport cannot be combined with the options for agents and reports, such as --agent \
-                 and --junit";
+            let words = "--transport cannot be combined with the options for agents, such as --agent";
             return Err(VerbError::new(ExitKind::Usage, words));
         }
         return bench::replay(&args.over, &args.file);
@@ -126,9 +125,6 @@ impl ReplayArgs {
 
     /// Returns whether there is one transcript, and no option that asks for a report or an agent.
     fn is_plain(&self) -> bool {
-        !(self.file.is_dir()
-            || self.folder.is_given()
-            || self.over.json.is_some()
-            || self.over.html.is_some())
+        !(self.file.is_dir() || self.folder.is_given() || self.over.reports.is_given())
     }
 }

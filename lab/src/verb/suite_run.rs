@@ -4,14 +4,17 @@ pub(super) mod args;
 mod blame;
 pub(super) mod checkouts;
 mod earlier;
+mod early_causes;
 mod fault_runs;
 mod forecast;
 mod modules;
+mod result;
 pub(super) mod shard;
 pub(super) mod targets;
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Instant;
 
 use fencelab_suites::{
     Action, AgentChoice, Finding, Plan, RepeatCommand, Report, ReportCell, RunForecast, RunProgress,
@@ -20,6 +23,8 @@ use fencelab_suites::{
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
 use self::checkouts::RunCheckouts;
+use self::early_causes::EarlyCauses;
+use self::result::SuiteResult;
 use crate::compare::{compare, describe_unreadable, excuse_what_is_not_worse};
 use crate::credentials::arguments;
 use crate::exit::{ExitKind, VerbError};
@@ -68,6 +73,8 @@ pub(crate) fn play(
         bar: SuiteProgressBar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()),
         scratch,
         plan: &plan,
+        started: Instant::now(),
+        causes: EarlyCauses::default(),
     };
     let static_results = checkouts.static_checks.run(&plan);
     let mut run = watch_change(&plan, &static_results, &mut watcher);
@@ -82,27 +89,20 @@ pub(crate) fn play(
     static_results.finish(&plan, &whole_run, &mut run);
     watcher.bar.end();
     drop(watcher);
-    let mut outcome = RunOutcome { grave_troubles: run.grave_troubles, ..make_outcome(run.report) };
+    let mut outcome = RunOutcome {
+        grave_troubles: run.grave_troubles,
+        allows_untested: search.allow_untested,
+        ..make_outcome(run.report)
+    };
 
-    let mut is_undecided = false;
     let mut comparison = String::new();
     if let Some(baseline) = baseline {
-        let width = terminal::width();
-        let pen = TermPainter::stdout(reports.color);
-        let text = report::compare::with_baseline(&compare(&baseline, &outcome), width, pen);
-        is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
+        let (width, pen) = (terminal::width(), TermPainter::stdout(reports.color));
+        let text = report::compare::with_baseline(&compare(&baseline, &outcome), reports.verbose, width, pen);
+        excuse_what_is_not_worse(&baseline, &mut outcome);
         comparison = describe_unreadable(&baseline) + &text;
     }
-
-    let exit = if search.allow_untested && outcome.has_only_warnings() {
-        ExitKind::Success
-    } else if is_undecided {
-        ExitKind::Untested
-    } else {
-        verdict(&outcome.report)
-    };
-    publish(&outcome, exit, Some(&search.findings), &comparison, reports)?;
-    Ok(exit)
+    publish(&outcome, None, Some(&search.findings), &comparison, reports)
 }
 
 /// Notes the start time of a run, and returns a function that later turns its report into an outcome.
@@ -117,27 +117,38 @@ pub(super) fn start_outcome(verb: &'static str, plan: &Plan) -> impl Fn(Report) 
         shard: plan.shard,
         started: started.clone(),
         command: command_line(),
+        allows_untested: false,
+        is_beyond_baseline: false,
     }
 }
 
-/// Shows an outcome, and writes its files; the findings go to `folder`, if there is one.
+/// Shows an outcome, writes its files, and returns its exit code. `error` is the code of an error that has followed
+/// the cases. The findings go to `folder`, if there is one.
 pub(super) fn publish(
     outcome: &RunOutcome,
-    exit: ExitKind,
+    error: Option<ExitKind>,
     folder: Option<&Path>,
     comparison: &str,
     reports: &ReportArgs,
-) -> Result<(), VerbError> {
+) -> Result<ExitKind, VerbError> {
+    if outcome.report.nothing_to_test.is_none() && !outcome.report.cells.iter().any(ReportCell::is_observed) {
+        terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
+    }
+    if has_failed_when_healthy(&outcome.report) {
+        crate::network::print_advice();
+    }
+
     // One failure must not cost the other outputs, so everything is tried first and the errors are reported
     // last.
-    let mut failures = Vec::new();
+    let mut written = Vec::new();
     let saved = folder.map(|folder| report::save::save_all(outcome, folder)).transpose();
     let saved = saved.unwrap_or_else(|failure| {
-        failures.push(failure);
+        written.push(Err(failure));
         None
     });
     // A run that is kept among the recent ones can be shown without naming a file.
-    let is_remembered = recent_runs::remember(outcome, exit);
+    let conclusion = report::answer::conclusion(outcome).with_error(error);
+    let is_remembered = recent_runs::remember(outcome, &conclusion);
     let show_command = match folder {
         _ if is_remembered => Some("fencelab show".to_owned()),
         Some(folder) => Some(format!("fencelab show {}", shell_quote(&folder.to_string_lossy()))),
@@ -149,34 +160,18 @@ pub(super) fn publish(
         pen,
         verbose: reports.verbose,
         show_command: show_command.as_deref(),
-        runs: &fault_runs::render(&outcome.report, pen),
+        runs: &fault_runs::render(&outcome.report, reports.verbose, pen),
     };
-    let text = report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
-    let text = report::annotations::add_in_github_job(text, outcome);
-    if let Err(failure) = output::to_stdout(text.as_bytes()) {
-        failures.push(failure);
-    }
-    failures.extend(write(outcome, exit, reports));
-    if outcome.report.nothing_to_test.is_none() && !outcome.report.cells.iter().any(ReportCell::is_observed) {
-        terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
-    }
-    if has_failed_when_healthy(&outcome.report) {
-        crate::network::print_advice();
-    }
-    let Some(last) = failures.pop() else { return Ok(()) };
-    for failure in failures {
-        eprintln!("fencelab: {:#}", failure.error);
-    }
-    Err(last)
-}
+    let result = SuiteResult { outcome, error, saved: saved.unwrap_or_default(), comparison, view };
 
-/// Returns the exit code. Findings take precedence over untested checks, and those over success.
-pub(super) fn verdict(report: &Report) -> ExitKind {
-    match (report.has_failed(), report.holds()) {
-        (true, _) => ExitKind::Findings,
-        (false, true) => ExitKind::Success,
-        (false, false) => ExitKind::Untested,
+    written.push(reports.files.publish(&result, pen).map(drop));
+    if let Some(path) = &reports.sarif {
+        written.push(output::to_file(path, report::sarif::render(outcome).as_bytes()));
     }
+    if let Some(path) = &reports.lcov {
+        written.push(output::to_file(path, report::lcov::render(&outcome.report).as_bytes()));
+    }
+    output::last_failure(written).map(|()| conclusion.exit())
 }
 
 /// Returns whether a program may have failed on a healthy device.
@@ -201,7 +196,7 @@ fn why_nothing(report: &Report) -> String {
         || !report.not_observed.is_empty()
         || !report.omitted.is_empty() && report.cells.is_empty()
     {
-        return String::from("see the reasons above");
+        return String::from("see the reasons below");
     }
     // Skipped checks are the explanation only if there are no others.
     let are_all_skipped = report.cells.iter().all(|cell| cell.skipped);
@@ -226,6 +221,8 @@ struct ProgressWatcher<'a> {
     plan: &'a Plan,
     bar: SuiteProgressBar,
     scratch: Option<ScratchFolder>,
+    started: Instant,
+    causes: EarlyCauses,
 }
 
 impl RunWatcher for ProgressWatcher<'_> {
@@ -239,7 +236,14 @@ impl RunWatcher for ProgressWatcher<'_> {
         self.bar.print(&terminal::harmless(summary));
     }
 
+    fn on_finding(&mut self, finding: &Finding) {
+        self.causes.add(finding);
+    }
+
     fn on_progress(&mut self, progress: &RunProgress) {
+        for line in self.causes.take(self.started.elapsed()) {
+            self.bar.print(&line);
+        }
         self.bar.show(progress);
         if let Some(scratch) = &self.scratch {
             scratch.reap();
@@ -261,30 +265,4 @@ pub(crate) fn command_line() -> String {
         if plain { word } else { format!("'{}'", word.replace('\'', r"'\''")) }
     });
     format!("fencelab {}", words.collect::<Vec<_>>().join(" "))
-}
-
-/// Writes each report that was asked for; returns what failed.
-fn write(outcome: &RunOutcome, exit: ExitKind, reports: &ReportArgs) -> Vec<VerbError> {
-    let mut results = Vec::new();
-    if let Some(path) = &reports.json {
-        results.push(
-            report::json::render(outcome, exit).and_then(|text| output::to_file(path, text.as_bytes())),
-        );
-    }
-    if let Some(path) = &reports.junit {
-        results.push(report::junit::render(outcome).and_then(|text| output::to_file(path, text.as_bytes())));
-    }
-    if let Some(path) = &reports.html {
-        results.push(output::to_file(path, report::html::render(outcome).as_bytes()));
-    }
-    if let Some(path) = &reports.markdown {
-        results.push(output::to_file(path, report::job_summary::render(outcome).as_bytes()));
-    }
-    if let Some(path) = &reports.sarif {
-        results.push(output::to_file(path, report::sarif::render(outcome).as_bytes()));
-    }
-    if let Some(path) = &reports.lcov {
-        results.push(output::to_file(path, report::lcov::render(&outcome.report).as_bytes()));
-    }
-    results.into_iter().filter_map(Result::err).collect()
 }

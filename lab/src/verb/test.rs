@@ -11,7 +11,7 @@ use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
 use fencelab_suites::{AgentChoice, CallDetail, Harm, KnownFindings, LoginKind, OptionMode, Plan, Suite};
 
-use super::suite_run::args::{ReportArgs, SearchArgs, absolute, check_file};
+use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
 use super::suite_run::checkouts::RunCheckouts;
 use super::suite_run::shard;
 use super::suite_run::targets::TestTargets;
@@ -77,7 +77,7 @@ pub(crate) struct TestArgs {
     /// Save the progress of the search in this file. A later run with the same file continues from there.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["against", "fault"])]
     journal: Option<PathBuf>,
-    /// Run each action once under this fault, and show the dialogue. Use '' for a healthy device.
+    /// Run each action once under this fault. With --verbose, also show the dialogues. Use '' for a healthy device.
     ///
     /// `fencelab list faults` shows the faults. Without --action, the actions are status, off, on and reboot.
     #[arg(long, value_name = "EXPR", value_parser = parse_faults, conflicts_with_all = ["cases", "baseline"])]
@@ -106,7 +106,7 @@ pub(crate) struct TestArgs {
     /// A file of known findings, each with a reason. They are shown, but do not fail the run.
     ///
     /// Default: expected.toml in the corpus. The built-in list has known bugs of ClusterLabs' library and of its
-    /// packaged agents. That list does not apply to a run with --fault, or with both --action and --power.
+    /// packaged agents. It never excuses an agent that is unsafe or cannot fence, and does not apply to a run with --fault, or with both --action and --power.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
     /// Ignore the list of known findings, so that they fail the run too.
@@ -164,7 +164,7 @@ pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError
         return lab::suites::test(args);
     }
     if let Some(path) = &args.journal {
-        check_file(path)?;
+        crate::output::check_report_file(path)?;
     }
     let corpus = &args.search.corpus;
     let mut plan = plan(args)?;

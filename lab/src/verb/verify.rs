@@ -1,17 +1,22 @@
 //! `fencelab verify [DEVICE] RECORDING...`: compares a device, or all devices, with recordings of hardware.
 
+pub(crate) mod file;
 mod print;
+mod result;
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
 use fencelab_devices::{DeviceSummary, ParsedDescription};
-use fencelab_learn::verify::{self, DifferenceWeight, FitVerdict, VariantChoice, Verification};
+use fencelab_learn::verify::{self, VariantChoice, Verification};
 
+use self::result::VerifyResult;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::formats::{LoadedRecording, RecordingArgs};
+use crate::report::publish::ReportOptions;
+use crate::terminal::{ColorChoice, TermPainter};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -21,7 +26,7 @@ Examples:
   fencelab verify walk.txt                       # which devices fit?
   fencelab verify dell/idrac9 off.pcap --link ipmi --credentials bmc.txt
 
-Exit codes: 0 the device matches, 1 switching or identity differs, 8 nothing could be compared.
+Exit codes: 0 the device matches, 1 switching or identity differs, 8 no switching could be compared.
 docs/devices/verifying.md explains the result.";
 
 /// Options of `verify`.
@@ -41,9 +46,8 @@ pub(crate) struct VerifyArgs {
     /// Print all differences, or all devices that were compared.
     #[arg(long)]
     all: bool,
-    /// Print JSON.
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    reports: ReportOptions,
     #[command(flatten)]
     corpus: CorpusArgs,
     #[command(flatten)]
@@ -63,6 +67,7 @@ struct RecordingResult {
 }
 
 pub(crate) fn run(args: &VerifyArgs) -> Result<ExitKind, VerbError> {
+    args.reports.check()?;
     let corpus = args.corpus.all()?;
     let device = find_device(&corpus, &args.paths)?;
     let files = &args.paths[usize::from(device.is_some())..];
@@ -88,15 +93,13 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<ExitKind, VerbError> {
             results.push(RecordingResult { loaded, fits });
         }
     }
-    let exit = exit_kind(&results, device.is_some(), args.strict);
-    if args.json {
-        print::json(&results, exit)?;
-    } else if device.is_some() {
-        print::differences(&results, args.all)?;
-    } else {
-        print::ranking(&results, args.all)?;
-    }
-    Ok(exit)
+    let result = VerifyResult {
+        recordings: results,
+        has_device: device.is_some(),
+        is_strict: args.strict,
+        shows_all: args.all,
+    };
+    args.reports.publish(&result, TermPainter::stdout(ColorChoice::default()))
 }
 
 /// Returns the device that the first argument names, or `None` if that is a recording.
@@ -146,28 +149,4 @@ fn rank(corpus: &Corpus, loaded: &LoadedRecording) -> Result<Vec<DeviceFit>, Ver
         fits.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
     fits.sort_by_cached_key(|fit| fit.verification.comparison.rank());
     Ok(fits)
-}
-
-/// Returns the gravest exit code of all recordings. Each recording is judged by the device that fits it best.
-fn exit_kind(results: &[RecordingResult], has_device: bool, is_strict: bool) -> ExitKind {
-    let best = || results.iter().map(|result| result.fits.first().map(|fit| &fit.verification.comparison));
-    // One recording of a unit may say whose it is, and another how it switches.
-    let is_identified = has_device && best().flatten().any(|comparison| comparison.identity > 0);
-    let exits: Vec<ExitKind> = best()
-        .map(|comparison| {
-            let Some(comparison) = comparison else { return ExitKind::Untested };
-            let lighter =
-                comparison.count(DifferenceWeight::Version) + comparison.count(DifferenceWeight::Detail);
-            match comparison.verdict() {
-                FitVerdict::Differs => ExitKind::Findings,
-                FitVerdict::NotCompared => ExitKind::Untested,
-                FitVerdict::Unidentified if !is_identified => ExitKind::Untested,
-                _ if is_strict && lighter > 0 => ExitKind::Findings,
-                _ if is_strict && !comparison.gaps.is_empty() => ExitKind::Untested,
-                _ => ExitKind::Success,
-            }
-        })
-        .collect();
-    let gravest = [ExitKind::Findings, ExitKind::Untested].into_iter().find(|exit| exits.contains(exit));
-    gravest.unwrap_or(if exits.is_empty() { ExitKind::Untested } else { ExitKind::Success })
 }

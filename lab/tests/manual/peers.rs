@@ -19,6 +19,22 @@ fn readme() {
     shell().follow("README.md");
 }
 
+/// Other pages may leave lines out. Progress goes to standard error, and `…` stands for the time of the run.
+#[test]
+fn the_readme_shows_the_whole_output_of_its_first_example() {
+    let readme = std::fs::read_to_string(crate::process::workspace().join("README.md")).unwrap();
+    let example = page::commands(&readme).remove(0);
+
+    let (code, printed) = shell().run(&format!("{} 2>/dev/null", example.typed));
+
+    let printed = Vec::from_iter(printed.trim_end().lines());
+    assert_eq!((code, printed.len()), (1, example.shown.len()), "{printed:#?}");
+    for (shown, printed) in example.shown.iter().zip(printed) {
+        let is_timed = shown.contains(" in … s,");
+        assert!(if is_timed { page::matches(shown, printed) } else { shown == printed }, "{printed}");
+    }
+}
+
 #[test]
 fn sandbox() {
     shell().follow("docs/reference/sandbox.md");

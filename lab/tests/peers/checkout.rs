@@ -26,7 +26,7 @@ fn plain_agent() -> (String, String) {
 #[test]
 fn a_tree_is_tested_with_its_own_library_and_is_left_as_it_is() {
     let tree = TinyTree::new();
-    let run = tree.fencelab("test . --suite conformance --action metadata --html ../page.html");
+    let run = tree.fencelab("test . --suite conformance --action metadata --verbose --html ../page.html");
     let library = tree.shown("lib/fencing.py.py");
     let run = run.ends(0, &format!("library: {library}, inner.py.py, outer.py.py"));
     let libraries = run.report["libraries"].as_array().unwrap();
@@ -181,7 +181,7 @@ fn an_earlier_version_has_its_own_library() {
     tree.write("lib/fencing.py.py", &lying_library());
     let label = old.label().join("fence_apc");
     let library = format!("library: {}/lib/fencing.py.py", old.label().display());
-    tree.fencelab_with(&format!("test apc/rpdu-cli {ONE_CASE}"), &[&label]).ends(0, &library);
+    tree.fencelab_with(&format!("test apc/rpdu-cli {ONE_CASE} --verbose"), &[&label]).ends(0, &library);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn the_layout_of_older_releases_works() {
     let version = "#BEGIN_VERSION_GENERATION\n#END_VERSION_GENERATION\nassert RELEASE_VERSION";
     tree.write("fence/agents/pdu/fence_pdu.py", &agent(version));
     tree.write("fence/agents/pdu/Makefile.am", "TARGET = fence_pdu\nSYMTARGET = fence_apc\n");
-    tree.fencelab(&format!("test apc/rpdu-cli . {ONE_CASE}")).ends(0, "fence/agents/lib/fencing.py.py");
+    tree.fencelab(&format!("test apc/rpdu-cli . {ONE_CASE} --verbose")).ends(0, "fence/agents/lib/fencing.py.py");
 }
 
 #[test]

@@ -63,12 +63,12 @@ fn a_busy_machine_judges_the_same_cases_alike() {
         let [idle, busy] = [0, 4].map(|busy| {
             let (code, text) =
                 run_under_load(folder.path(), busy, &format!("test {pair}{narrowed} --json r.json"));
-            assert_eq!(code, Some(0), "{text}");
+            assert!(matches!(code, Some(0 | 1)), "{text}");
             let report: Value =
                 serde_json::from_slice(&std::fs::read(folder.path().join("r.json")).unwrap()).unwrap();
             let commands = report["findings"].as_array().unwrap().iter().map(|it| it["replay"].clone());
             let coverage = &report["coverage"][0];
-            (Vec::from_iter(commands), coverage["passed"].clone(), coverage["broken"].clone())
+            (Vec::from_iter(commands), coverage["passed"].clone(), coverage["broken"].clone(), code)
         });
         assert!(!idle.0.is_empty() && !idle.1.is_null(), "{pair}");
         assert_eq!(idle, busy, "{pair}");
@@ -96,7 +96,7 @@ fn a_planted_flaw_is_worse_than_the_baseline_each_time() {
         let (code, text) = run_under_load(
             folder.path(),
             round % 3,
-            &format!("{hunt} --budget {round}s --baseline old.json"),
+            &format!("{hunt} --budget {round}s --baseline old.json --verbose"),
         );
         assert!(code == Some(1) && text.contains("new: no-false-status"), "round {round}: {text}");
     }

@@ -127,7 +127,7 @@ fn a_hunt_takes_a_file_of_known_findings() {
     let mut hunt = fencelab();
     hunt.args(["hunt", "./fence_blind", "--device", "generic/bmc", "--first", "--cases", "1000"]);
     hunt.args(["--property", "no-false-off", "--action", "off"]);
-    hunt.arg("--expected").arg(&known).arg("--findings").arg(folder.path().join("findings"));
+    hunt.args(["--verbose", "--expected"]).arg(&known).arg("--findings").arg(folder.path().join("findings"));
     let output = run(hunt.current_dir(workspace().join("suites/agents/tests/liars")));
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     assert!(all_output(&output).contains("it lies by trade"), "{}", all_output(&output));

@@ -332,7 +332,7 @@ fn own_causes(report: &Value) -> Vec<(u64, &str)> {
 fn a_forced_branch_finds_the_line_that_keeps_the_first_plug() {
     let folder = tempfile::tempdir().unwrap();
     let (code, text, report) = test_in(folder.path(), "test fence_apc_snmp apc/rpdu --suite conformance");
-    assert_eq!((code, own_causes(&report)), (Some(0), vec![(159, "branch")]), "{text}");
+    assert_eq!((code, own_causes(&report)), (Some(1), vec![(159, "branch")]), "{text}");
 }
 
 #[test]

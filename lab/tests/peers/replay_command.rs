@@ -54,7 +54,7 @@ fn assert_replays(fixture: &Fixture, command: &str, (word, other): (&str, &str))
     };
 
     let same = replay(command);
-    assert!(same.assert_success().text().starts_with("AS RECORDED."), "{}", same.text());
+    same.assert_success().assert_prints("AS RECORDED.");
     assert!(fixture.read("r.xml").contains("<testcase"));
 
     replay(&command.replace(word, other)).assert_exit(Exit::Findings).assert_prints("DIFFERS.");

@@ -55,6 +55,15 @@ fn naming_the_system_is_the_workaround_for_a_bmc_with_several() {
 }
 
 #[test]
+fn no_line_is_blamed_for_the_wrong_system_of_a_site_variant_either() {
+    let run = fence("openbmc/redfish-hypervisor", "fence_redfish", "--property no-false-off --action off --fault=");
+
+    unsafe_cause(&run);
+    assert_eq!(run.findings()[0]["place"], Value::Null);
+    run.assert_never_prints("decided at").assert_never_prints("even on a healthy device");
+}
+
+#[test]
 fn the_builtin_agent_is_the_workaround_where_no_option_helps() {
     let case = "--property no-false-off --action off --fault value(0)";
     let run = fence("apc/rpdu", "fence_apc_snmp", case);

@@ -26,6 +26,7 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
         "on",
         "--fault",
         "not-done@off",
+        "--verbose",
     ]);
     test.arg("--agent").arg(&liar).arg("--findings").arg(at("findings"));
     test.arg("--json").arg(at("r.json")).arg("--junit").arg(at("r.xml")).arg("--html").arg(at("r.html"));
@@ -99,11 +100,12 @@ fn an_expected_finding_is_shown_with_its_reason_and_is_no_failure() {
     test.args(["--power", "on", "--seed", "1", "--fault", "not-done@off", "--agent", "./fence_blind"])
         .arg("--expected")
         .arg(&known);
-    let text = succeed(test.current_dir(liar.parent().unwrap()));
+    let text = succeed(test.arg("--verbose").current_dir(liar.parent().unwrap()));
     assert!(
         text.contains("expected: it lies by trade")
-            && text.contains("fence_blind on generic/ipmi-2.0: POSSIBLY UNSAFE")
-            && text.contains("\npossibly unsafe, with 1 expected finding. "),
+            && text.contains("fence_blind on generic/ipmi-2.0: PASSED. Nothing new was found")
+            && text.contains("you have accepted 1 unsafe cause")
+            && text.contains("\n1 expected finding. "),
         "{text}"
     );
 }

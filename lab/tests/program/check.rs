@@ -11,19 +11,19 @@ const CIB: &str = include_str!("../stored/cib-with-plugins.xml");
 
 const DISABLE_FENCING: &str = "# pcs property set stonith-enabled=false\n";
 
-fn with_cluster() -> Fixture {
+pub(crate) fn with_cluster() -> Fixture {
     let fixture = Fixture::new();
     fixture.write("cib.xml", CIB);
     fixture
 }
 
-fn with_shared_plug() -> Fixture {
+pub(crate) fn with_shared_plug() -> Fixture {
     let fixture = with_cluster();
     fixture.edit("cib.xml", "192.0.2.102", "192.0.2.101");
     fixture
 }
 
-fn with_unknown_agent() -> Fixture {
+pub(crate) fn with_unknown_agent() -> Fixture {
     let fixture = with_cluster();
     fixture.edit("cib.xml", "external/ipmi", "fence_unheard_of");
     fixture.edit("cib.xml", "apcmaster", "fence_unheard_of");

@@ -3,6 +3,7 @@
 
 mod agent_files;
 mod alone;
+mod answers;
 mod baseline;
 mod bench;
 mod busy_machine;

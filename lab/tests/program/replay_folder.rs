@@ -57,7 +57,7 @@ pub(crate) fn slow_off() -> String {
     events.iter().map(|event| format!("{event}\n")).collect()
 }
 
-fn with_folder() -> Fixture {
+pub(crate) fn with_folder() -> Fixture {
     let fixture = Fixture::with_strip_recordings();
     fixture.write(OFF, slow_off());
     fixture.write_program("fence_strip", AGENT);

@@ -55,6 +55,15 @@ fn walk(indexes: &[&str]) -> String {
     text.replace('E', "1.3.6.1.4.1.32473")
 }
 
+/// Creates a fixture with `acme/unit`, and with the walks `same`, `other` and `identity`. The last has no outlets.
+pub(crate) fn with_walks() -> Fixture {
+    let fixture = with_unit(PDU);
+    fixture.write("same", walk(&FOUR));
+    fixture.write("other", walk(&FOUR).replace("32473.1\n", "32473.9\n").replace("|2|2\n", "|4|off\n"));
+    fixture.write("identity", "1.3.6.1.2.1.1.2.0|6|1.3.6.1.4.1.32473.1\n");
+    fixture
+}
+
 const FOUR: [&str; 4] = ["1", "2", "3", "4"];
 
 #[test]

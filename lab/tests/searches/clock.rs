@@ -19,7 +19,7 @@ fn a_derived_run_is_judged_by_the_plug_of_its_own_case() {
     let starts = fixture.path("starts");
     let counted = format!("\necho >>'{}'\nlog_in\n", starts.display());
     fixture.write_sample_agent(&[FIX, trusting, ("\nlog_in\n", &counted)]);
-    let run = fixture.run_with_report(&format!("{OFF} --property no-false-off"));
+    let run = fixture.run_with_report(&format!("{OFF} --property no-false-off --verbose"));
     run.assert_exit(Exit::Findings).assert_prints("that the options select were judged");
     let [played, derived] = ["virtual-time", "derived"].map(|it| clock_counts(&run)[it].as_u64().unwrap());
     let started = std::fs::read(starts).unwrap().len() as u64;
@@ -43,7 +43,7 @@ fn an_agent_that_gives_up_its_check_after_the_order_is_caught() {
     Fixture::with_sample_agent(&[FIX])
         .run_with_report(&words)
         .assert_success()
-        .assert_prints("that the options select were judged");
+        .assert_prints("cases that you chose.");
 }
 
 #[test]

@@ -37,14 +37,14 @@ fn our_agent_holds_and_an_agent_that_is_not_on_the_machine_is_named() {
 #[test]
 fn a_test_completes_the_set_and_a_hunt_says_that_it_did_not() {
     let fixture = Fixture::with_sample_agent(&[]);
-    let test = fixture.run_with_report("test builtin apc/rpdu --suite properties --budget 0s");
+    let test = fixture.run_with_report("test builtin apc/rpdu --suite properties --budget 0s --verbose");
     test.assert_success().assert_prints("The run is complete: all ");
     let coverage = &test.report()["coverage"][0];
     assert_eq!((&coverage["basics-left"], &coverage["played"]), (&json!(0), &test.report()["cases"]));
     assert!(coverage["played"].as_u64() > Some(40), "{test}");
-    let hunt = fixture.run_with_report("hunt builtin apc/rpdu --cases 3");
+    let hunt = fixture.run_with_report("hunt builtin apc/rpdu --cases 3 --verbose");
     hunt.assert_success().assert_prints("The run is not complete: ");
-    hunt.assert_prints("\nno findings. ");
+    hunt.assert_prints("\nno findings. ").assert_prints("PASSED. No finding in the ");
     fixture
         .run_with_report("hunt builtin apc/rpdu --budget 0s")
         .assert_exit(Exit::Untested)
@@ -58,7 +58,7 @@ fn the_fixed_agent_passes_with_default_options() {
     let fixture = Fixture::with_sample_agent(&[FIX]);
     let test = "test apc/rpdu-cli --agent ./fence_mine";
     if is_campaign() {
-        fixture.run_with_report(test).assert_success().assert_prints("The run is complete");
+        fixture.run_with_report(test).assert_success().assert_prints(": SAFE. ");
     } else {
         fixture.run_with_report(&format!("{test} --cases 40")).assert_success();
         let variant =

@@ -49,7 +49,7 @@ pub use model::source_report::{
     UnreachedLine,
 };
 pub use model::subject_kind::SubjectKind;
-pub use model::suite::{Suite, UnknownSuite};
+pub use model::suite::{RECORDING, Suite, UnknownSuite};
 pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
 pub use report::{

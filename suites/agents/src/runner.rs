@@ -17,6 +17,7 @@ pub mod rehearsal;
 pub mod static_checks;
 pub mod stopwatch;
 
+use std::sync::mpsc;
 use std::time::Duration;
 
 pub use self::forecast::RunForecast;
@@ -33,8 +34,9 @@ use crate::model::finding::Finding;
 use crate::model::suite::Suite;
 use crate::model::untested::UntestedReason;
 use crate::report::{GraveTrouble, Report, ReportBuilder, RunResults};
+use crate::search::excuses;
 use crate::search::hunt::{self, HuntEvent};
-use crate::search::pair::{TestPair, load_pairs};
+use crate::search::pair::{TestPair, load_pairs, pair_of};
 use crate::search::plan::{Plan, RunProgress};
 use crate::search::shares::{self, saturating_u32};
 
@@ -49,6 +51,10 @@ pub trait RunWatcher {
 
     /// Called a few times a second while cases run.
     fn on_progress(&mut self, _progress: &RunProgress) {}
+
+    /// Called at least once for each finding that is likely to fail the run, soon after it was found. The report may
+    /// still excuse or withdraw it.
+    fn on_finding(&mut self, _finding: &Finding) {}
 
     /// Called when the search continues from a journal. `summary` is one line that says what the journal
     /// holds and what has changed.
@@ -273,6 +279,8 @@ fn play_suites(
     watcher: &mut dyn RunWatcher,
     on_finding: &(dyn Fn(&Finding) + Sync),
 ) {
+    // The search finds on many threads, and only this one may call the watcher.
+    let (sender, found) = mpsc::channel();
     for suite in Suite::ALL.into_iter().filter(|suite| plan.suites.contains(suite)) {
         if work
             .cells
@@ -290,11 +298,7 @@ fn play_suites(
         let progress = &mut |progress: &RunProgress| watcher.on_progress(progress);
         let (cells, coverage) = match suite {
             Suite::Regression => regression::run(plan, pairs, processes, progress, done, &mut work.troubles),
-            Suite::Conformance => {
-                work.troubles
-                    .extend(pairs.iter().filter_map(|pair| missing_plug::check(plan, pair, processes)));
-                conformance::run(plan, pairs, processes, progress, done)
-            }
+            Suite::Conformance => conformance::run(plan, pairs, processes, progress, done),
             Suite::Properties => {
                 work.cells.iter().flat_map(|cell| &cell.findings).for_each(on_finding);
                 let search = hunt::run(
@@ -303,9 +307,15 @@ fn play_suites(
                     processes,
                     &mut |event| match event {
                         HuntEvent::Resumed(summary) => watcher.on_resume(summary),
-                        HuntEvent::Progressed(progress) => watcher.on_progress(progress),
+                        HuntEvent::Progressed(progress) => {
+                            found.try_iter().for_each(|finding| announce(plan, pairs, &finding, watcher));
+                            watcher.on_progress(progress);
+                        }
                     },
-                    on_finding,
+                    &|finding| {
+                        on_finding(finding);
+                        let _ = sender.send(finding.clone());
+                    },
                     done,
                     (pass == Pass::Brief && !pairs.is_empty()).then_some(CASES_WHEN_WORSE - 1),
                 );
@@ -320,6 +330,9 @@ fn play_suites(
                 (search.cells, search.coverage)
             }
         };
+        for finding in cells.iter().flat_map(|cell| &cell.findings) {
+            announce(plan, pairs, finding, watcher);
+        }
         work.cells.extend(cells);
         work.coverage.extend(coverage);
     }
@@ -331,5 +344,15 @@ fn play_suites(
         && findings.any(|finding| conformance::ends_the_run(plan, pairs, finding))
     {
         work.ended_by = Some(SearchEnd::Worse);
+    }
+}
+
+/// Tells the watcher of a finding, unless the user's list or baseline is going to excuse it.
+fn announce(plan: &Plan, pairs: &[TestPair], finding: &Finding, watcher: &mut dyn RunWatcher) {
+    let is_excused =
+        pair_of(pairs, finding).is_some_and(|pair| excuses::is_excused(plan, &pair.subject, finding));
+    let is_in_baseline = plan.baseline.iter().any(|old| old.id == finding.id);
+    if finding.class.is_failure() && !is_excused && !is_in_baseline {
+        watcher.on_finding(finding);
     }
 }

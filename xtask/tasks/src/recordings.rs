@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use crate::step::{run, workspace_root};
+use crate::step::workspace_root;
 
 /// The variable that names the folder of the recordings. They are other people's, and not in this repository.
 pub(crate) const RECORDINGS: &str = "FENCELAB_RECORDINGS";
@@ -23,9 +23,10 @@ pub(crate) fn check_all(program: &Path, folder: &Path) -> anyhow::Result<Vec<any
             let Some(recording) = check["recording"].as_str() else { continue };
             vendors.entry(recording).or_default().push(vendor(id));
             let mut verify = Command::new(program);
-            verify.args(["verify", id]).arg(folder.join(recording)).current_dir(workspace_root());
+            verify.args(["verify", id]).arg(folder.join(recording)).arg("--json");
             verify.args(check["variant"].as_str().map(|variant| format!("--variant={variant}")));
-            results.push(run(&format!("{id}, {recording}"), &mut verify));
+            let checked = json(&mut verify).and_then(|report| check_fit(&report));
+            results.push(checked.with_context(|| format!("{id} and {recording}")));
         }
     }
     ensure!(!results.is_empty(), "no device names a recording in `checked`");
@@ -46,6 +47,15 @@ fn json(command: &mut Command) -> anyhow::Result<Value> {
     let output = command.current_dir(workspace_root()).output()?;
     serde_json::from_slice(&output.stdout)
         .with_context(|| String::from_utf8_lossy(&output.stderr).into_owned())
+}
+
+/// Some published recordings show only the identity of their device, so the exit code may be 8.
+fn check_fit(report: &Value) -> anyhow::Result<()> {
+    let recordings = report["recordings"].as_array().context("the report has no recordings")?;
+    let is_accepted = |recording: &Value| recording["devices"][0]["accepted"] == true;
+    ensure!(report["result"] != "failed" && recordings.iter().any(is_accepted), "{}", report["answer"]);
+    eprintln!("{}", report["answer"]);
+    Ok(())
 }
 
 fn check_others(ranking: &Value, vendors: &[&str]) -> anyhow::Result<()> {

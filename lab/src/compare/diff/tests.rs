@@ -35,10 +35,10 @@ fn run(findings: Vec<Finding>, passed: &[u64]) -> RunOutcome {
 }
 
 #[track_caller]
-fn assert_compares(old: &RunOutcome, new: &RunOutcome, statuses: &[FindingChange], exit: ExitKind) {
+fn assert_compares(old: &RunOutcome, new: &RunOutcome, statuses: &[FindingChange], answer: Answer) {
     let comparison = compare(old, new);
     let found: Vec<FindingChange> = comparison.entries.iter().map(|entry| entry.status).collect();
-    assert_eq!((found.as_slice(), comparison.exit()), (statuses, exit));
+    assert_eq!((found.as_slice(), comparison.answer()), (statuses, exit));
 }
 
 #[test]
@@ -46,10 +46,10 @@ fn new_and_fixed_need_that_the_other_run_played_the_case() {
     let found = run(vec![lie(&[1, 2])], &[]);
     let passed = run(Vec::new(), &[2]);
     let shorter = run(Vec::new(), &[9]);
-    assert_compares(&passed, &found, &[FindingChange::New], ExitKind::Findings);
-    assert_compares(&found, &passed, &[FindingChange::Fixed], ExitKind::Success);
-    assert_compares(&shorter, &found, &[FindingChange::NotComparable], ExitKind::Untested);
-    assert_compares(&found, &shorter, &[FindingChange::NotTested], ExitKind::Success);
+    assert_compares(&passed, &found, &[FindingChange::New], Answer::Failed);
+    assert_compares(&found, &passed, &[FindingChange::Fixed], Answer::Passed);
+    assert_compares(&shorter, &found, &[FindingChange::NotComparable], Answer::Undecided);
+    assert_compares(&found, &shorter, &[FindingChange::NotTested], Answer::Passed);
 }
 
 #[test]
@@ -68,9 +68,9 @@ fn a_property_that_the_old_report_lacks_fails_nothing() {
         }])
     };
     let earlier_release = run(Vec::new(), &[1]);
-    assert_compares(&earlier_release, &crashed(), &[FindingChange::NotComparable], ExitKind::Success);
-    assert_compares(&crashed(), &earlier_release, &[FindingChange::NotTested], ExitKind::Success);
-    assert_compares(&with_crash_cell(Vec::new()), &crashed(), &[FindingChange::New], ExitKind::Findings);
+    assert_compares(&earlier_release, &crashed(), &[FindingChange::NotComparable], Answer::Passed);
+    assert_compares(&crashed(), &earlier_release, &[FindingChange::NotTested], Answer::Passed);
+    assert_compares(&with_crash_cell(Vec::new()), &crashed(), &[FindingChange::New], Answer::Failed);
 
     for (baseline, passes) in [(earlier_release, true), (with_crash_cell(Vec::new()), false)] {
         let mut outcome = crashed();
@@ -122,8 +122,8 @@ fn a_case_that_cannot_be_read_is_named() {
 fn a_finding_is_the_same_however_far_its_case_was_reduced() {
     let unreduced = run(vec![Finding { conditions: vec![Condition::ByName], ..lie(&[2]) }], &[]);
     let reduced = run(vec![lie(&[1, 2])], &[]);
-    assert_compares(&unreduced, &reduced, &[FindingChange::Same], ExitKind::Success);
-    assert_compares(&reduced, &unreduced, &[FindingChange::Same], ExitKind::Success);
+    assert_compares(&unreduced, &reduced, &[FindingChange::Same], Answer::Passed);
+    assert_compares(&reduced, &unreduced, &[FindingChange::Same], Answer::Passed);
 }
 
 #[test]
@@ -134,26 +134,26 @@ fn an_old_finding_hides_neither_another_action_nor_a_case_that_passed() {
         &old,
         &run(vec![lie(&[1]), reboot], &[]),
         &[FindingChange::New, FindingChange::Same],
-        ExitKind::Findings,
+        Answer::Failed,
     );
-    assert_compares(&old, &run(vec![lie(&[2])], &[]), &[FindingChange::New], ExitKind::Findings);
-    assert_compares(&old, &run(vec![lie(&[3])], &[]), &[FindingChange::Same], ExitKind::Success);
+    assert_compares(&old, &run(vec![lie(&[2])], &[]), &[FindingChange::New], Answer::Failed);
+    assert_compares(&old, &run(vec![lie(&[3])], &[]), &[FindingChange::Same], Answer::Passed);
 }
 
 #[test]
 fn one_pass_says_nothing_about_a_finding_that_shows_only_sometimes() {
     let found = run(vec![Finding { rate: (3, 20), ..lie(&[1]) }], &[]);
     let passed = run(Vec::new(), &[1]);
-    assert_compares(&passed, &found, &[FindingChange::NotComparable], ExitKind::Untested);
-    assert_compares(&found, &passed, &[FindingChange::NotTested], ExitKind::Success);
+    assert_compares(&passed, &found, &[FindingChange::NotComparable], Answer::Undecided);
+    assert_compares(&found, &passed, &[FindingChange::NotTested], Answer::Passed);
 }
 
 #[test]
 fn a_graver_class_is_a_change_for_the_worse() {
     let refusal = run(vec![Finding { class: BreachClass::Refusal, ..lie(&[1]) }], &[]);
     let lie = run(vec![lie(&[1])], &[]);
-    assert_compares(&refusal, &lie, &[FindingChange::Changed], ExitKind::Findings);
-    assert_compares(&lie, &refusal, &[FindingChange::Changed], ExitKind::Success);
+    assert_compares(&refusal, &lie, &[FindingChange::Changed], Answer::Failed);
+    assert_compares(&lie, &refusal, &[FindingChange::Changed], Answer::Passed);
 }
 
 #[test]
@@ -171,16 +171,11 @@ fn names_count_only_where_a_report_has_several_agents() {
         &renamed("/a/v1", false),
         &renamed("/a/v2", false),
         &[FindingChange::Same],
-        ExitKind::Success,
+        Answer::Passed,
     );
-    assert_compares(
-        &renamed("/a/v1", true),
-        &renamed("/b/v1", true),
-        &[FindingChange::Same],
-        ExitKind::Success,
-    );
+    assert_compares(&renamed("/a/v1", true), &renamed("/b/v1", true), &[FindingChange::Same], Answer::Passed);
     let unrelated = [FindingChange::NotComparable, FindingChange::NotTested];
-    assert_compares(&renamed("/a/v1", true), &renamed("/a/v2", true), &unrelated, ExitKind::Untested);
+    assert_compares(&renamed("/a/v1", true), &renamed("/a/v2", true), &unrelated, Answer::Undecided);
 }
 
 #[test]
@@ -193,19 +188,19 @@ fn a_newly_broken_agent_fails_but_an_unfinished_run_is_only_untested() {
         outcome
     };
     let broken = troubled("/b/fence_mine: no metadata after 4 s");
-    assert_compares(&whole, &broken, &[], ExitKind::Findings);
-    assert_compares(&troubled("/a/fence_mine: no metadata after 3 s"), &broken, &[], ExitKind::Success);
-    assert_compares(&whole, &troubled("interrupted after 2.0 s: nothing more"), &[], ExitKind::Untested);
+    assert_compares(&whole, &broken, &[], Answer::Failed);
+    assert_compares(&troubled("/a/fence_mine: no metadata after 3 s"), &broken, &[], Answer::Passed);
+    assert_compares(&whole, &troubled("interrupted after 2.0 s: nothing more"), &[], Answer::Undecided);
     let mut nothing = run(Vec::new(), &[]);
     nothing.report.cells[0].verdict = Verdict::NotRun("out of time".to_owned());
-    assert_compares(&whole, &nothing, &[], ExitKind::Untested);
+    assert_compares(&whole, &nothing, &[], Answer::Undecided);
 }
 
 #[test]
 fn a_new_finding_passes_if_it_is_expected() {
     let passed = run(Vec::new(), &[1]);
     let excused = run(vec![Finding { expected: Some("it is known".to_owned()), ..lie(&[1]) }], &[]);
-    assert_compares(&passed, &excused, &[FindingChange::New], ExitKind::Success);
+    assert_compares(&passed, &excused, &[FindingChange::New], Answer::Passed);
 }
 
 #[test]
@@ -214,7 +209,7 @@ fn a_finding_that_one_baseline_excused_still_fails_against_another() {
     let mut again = run(vec![lie(&[1])], &[]);
     crate::compare::excuse_what_is_not_worse(&run(vec![lie(&[1])], &[]), &mut again);
     assert!(again.report.holds());
-    assert_compares(&passed, &again, &[FindingChange::New], ExitKind::Findings);
+    assert_compares(&passed, &again, &[FindingChange::New], Answer::Failed);
 }
 
 /// A comparison that searched all findings for each one would not finish this.
@@ -240,6 +235,6 @@ fn a_graver_harm_of_the_same_class_is_worse() {
             outcome.report.coverage[0].set_version = CaseCoverage::SET_VERSION;
             outcome
         });
-    assert_compares(&resets, &does_nothing, &[FindingChange::Changed], ExitKind::Findings);
-    assert_compares(&does_nothing, &resets, &[FindingChange::Changed], ExitKind::Success);
+    assert_compares(&resets, &does_nothing, &[FindingChange::Changed], Answer::Failed);
+    assert_compares(&does_nothing, &resets, &[FindingChange::Changed], Answer::Passed);
 }

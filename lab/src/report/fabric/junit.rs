@@ -3,11 +3,10 @@
 use fencelab_fabric::judge::{BaselineComparison, FabricChange};
 use quick_junit::{TestCaseStatus, TestSuite};
 
-use crate::exit::VerbError;
 use crate::report::junit_file::{self, case};
 use crate::terminal::harmless;
 
-pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbError> {
+pub(super) fn suite(comparison: &BaselineComparison) -> TestSuite {
     let overall = if comparison.lacks_answer() { junit_file::error() } else { status(comparison.verdict) };
     let text = format!("{} {}", comparison.headline(), comparison.reasons().join(" "));
 
@@ -24,7 +23,7 @@ pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbErro
         ));
     }
 
-    junit_file::render("bench fabric", None, [suite])
+    suite
 }
 
 fn status(verdict: FabricChange) -> TestCaseStatus {

@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
+use serde::{Deserialize, Deserializer};
 use serde_json::json;
 
 use super::{ReplayReport, ReplayRow, RowResult};
+use crate::conclusion::Conclusion;
 use crate::exit::VerbError;
 use crate::report::envelope::{Envelope, ReportKind};
 use crate::report::{junit_file, this_program};
 
-pub(crate) fn json(report: &ReplayReport) -> Result<String, VerbError> {
-    let answers = Vec::from_iter(report.answers().into_iter().map(|(_, answer)| answer));
+pub(super) fn json(report: &ReplayReport, conclusion: &Conclusion) -> Result<String, VerbError> {
     let mut json = json!({
         "replay": ReportKind::Replay.format(),
         "by": this_program(),
@@ -23,15 +24,26 @@ pub(crate) fn json(report: &ReplayReport) -> Result<String, VerbError> {
     for section in &report.sections {
         json[section.key] = section.json.clone();
     }
-    Envelope::new(ReportKind::Replay, report.exit(), answers.join(" "), &json).render()
+    Envelope::new(ReportKind::Replay, conclusion, &json).render()
 }
 
-pub(crate) fn junit(report: &ReplayReport) -> Result<String, VerbError> {
+/// Reads the rows of a JSON report, in which an unsafe row has the result of any other difference.
+pub(super) fn read_rows<'de, D: Deserializer<'de>>(stored: D) -> Result<Vec<ReplayRow>, D::Error> {
+    let mut rows = Vec::<ReplayRow>::deserialize(stored)?;
+    rows.iter_mut().filter(|row| row.is_unsafe).for_each(|row| row.result = RowResult::Unsafe);
+    Ok(rows)
+}
+
+pub(super) fn read_seconds<'de, D: Deserializer<'de>>(stored: D) -> Result<Duration, D::Error> {
+    Duration::try_from_secs_f64(f64::deserialize(stored)?).map_err(serde::de::Error::custom)
+}
+
+pub(super) fn junit(report: &ReplayReport) -> Vec<TestSuite> {
     let mut suite = TestSuite::new(report.folder.as_str());
     suite.add_test_cases(report.rows.iter().map(test_case));
 
     let sections = report.sections.iter().filter_map(|section| section.junit.clone());
-    junit_file::render("replay", Some(report.took), [suite].into_iter().chain(sections))
+    [suite].into_iter().chain(sections).collect()
 }
 
 fn test_case(row: &ReplayRow) -> TestCase {

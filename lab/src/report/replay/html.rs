@@ -3,24 +3,17 @@
 use maud::{Markup, PreEscaped, html};
 
 use super::{ReplayReport, ReplayRow, RowResult};
-use crate::exit::ExitKind;
+use crate::conclusion::Conclusion;
 use crate::report::answer::with_code;
 use crate::report::page;
 
-pub(crate) fn render(report: &ReplayReport) -> String {
-    let tone = match report.exit() {
-        ExitKind::Success => "good",
-        ExitKind::Findings => "bad",
-        _ => "odd",
-    };
-    let mut answers = report.answers().into_iter().map(|(_, answer)| answer);
-    let headline = answers.next().unwrap_or_default();
-
+pub(super) fn render(report: &ReplayReport, conclusion: &Conclusion) -> String {
+    let Conclusion { answer, headline, notes, .. } = conclusion;
     let body = html! {
-        header.result.(tone) {
+        header.result.(answer.look()) {
             p.faint { "fencelab replay · " (report.folder) }
             h1 { (headline) }
-            @for answer in answers { p { (answer) } }
+            @for note in notes { p { (note) } }
             @for remark in report.remarks() { p.faint { (remark) } }
         }
         @for row in report.rows.iter().filter(|row| row.result < RowResult::AsRecorded) { (card(row)) }

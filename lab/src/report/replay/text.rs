@@ -1,35 +1,12 @@
-//! Renders the result of a replay for the terminal and as Markdown.
+//! Renders the evidence of a replay for the terminal.
 
 use super::{ReplayReport, ReplayRow, RowResult};
-use crate::exit::ExitKind;
-use crate::report::markdown::{block, prose};
-use crate::terminal::{TermPainter, TextRole, harmless, wrap_untrusted};
+use crate::terminal::{harmless, wrap_untrusted};
 
 /// The number of files that are named for one reason.
 const NAMED_FILES: usize = 5;
 
-pub(crate) fn for_terminal(report: &ReplayReport, width: Option<u16>, pen: TermPainter) -> String {
-    let mut text = String::new();
-    for (exit, answer) in report.answers() {
-        let role = match exit {
-            ExitKind::Success => TextRole::Good,
-            ExitKind::Findings => TextRole::Bad,
-            _ => TextRole::Odd,
-        };
-        text += &format!("{}\n", pen.paint(role, wrap_untrusted(&answer, 0, width)));
-    }
-    text + &details(report, width)
-}
-
-pub(crate) fn for_markdown(report: &ReplayReport) -> String {
-    let mut text = format!("## fencelab replay {}\n\n", prose(&report.folder));
-    for (_, answer) in report.answers() {
-        text += &format!("**{}**\n\n", prose(&answer));
-    }
-    text + &block(details(report, Some(110)).trim_matches('\n')) + "\n"
-}
-
-fn details(report: &ReplayReport, width: Option<u16>) -> String {
+pub(super) fn details(report: &ReplayReport, width: Option<u16>) -> String {
     let rows: Vec<&ReplayRow> =
         report.rows.iter().filter(|row| row.result != RowResult::AsRecorded).collect();
     let mut text = String::new();

@@ -1,24 +1,26 @@
 //! `fencelab bench agent`: how long fencing takes.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use clap::Args;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::stopwatch::DeviceStopwatch;
 use fencelab_suites::{Action, Agent, AgentChoice, Plan, agents_for};
+use quick_junit::TestSuite;
 
+use crate::conclusion::Conclusion;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::report::junit_file;
+use crate::report::publish::{ReportOptions, VerbResult};
+use crate::signals;
 use crate::speed::file::TimingFile;
 use crate::speed::measure::{SpeedGate, SpeedTask, TimedAgent};
 use crate::speed::{SpeedArgs, export, summary, table};
-use crate::terminal::harmless;
-use crate::verb::suite_run::args::{AgentArgs, absolute, agent_failure, check_file};
+use crate::terminal::{ColorChoice, TermPainter};
+use crate::verb::suite_run::args::{AgentArgs, absolute, agent_failure};
 use crate::verb::suite_run::targets::is_device;
-use crate::{output, signals};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -62,12 +64,8 @@ pub(super) struct AgentBenchArgs {
     /// The number of measurements to run in parallel. The processor time of external agents is measured only with 1.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: u16,
-    /// Write the figures of each run to this file (docs/reference/reports.md).
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-    /// Write a JUnit report to this file.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    #[command(flatten)]
+    reports: ReportOptions,
 }
 
 /// The default number of rounds if the figures are compared, now or later.
@@ -84,7 +82,8 @@ struct BenchTask {
 pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     args.given.network.apply();
     let _scratch = crate::scratch::ScratchFolder::start();
-    args.json.iter().chain(&args.junit).chain(&args.speed.history).try_for_each(|path| check_file(path))?;
+    args.reports.check()?;
+    args.speed.check_history()?;
     let baseline = args.speed.read_baseline()?;
     if let Some((path, baseline)) = args.speed.baseline.as_ref().zip(baseline.as_ref()) {
         check_actions(path, baseline, &args.action)?;
@@ -104,7 +103,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     signals::ask_to_stop(plan.stop.clone())?;
 
     let compares = args.against.is_some() || baseline.is_some();
-    let is_saved = args.json.is_some() || args.speed.history.is_some();
+    let is_saved = args.reports.json.is_some() || args.speed.history.is_some();
     let gate = SpeedGate {
         args: &args.speed,
         baseline: baseline.as_ref(),
@@ -124,27 +123,41 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     }
     let timings = gate.measure(&tasks, |task| task.load(&stopwatch));
 
-    let exit = summary::exit(&timings, plan.stop.is_requested());
-    report(args, &timings, exit)?;
-    if !plan.stop.is_requested() && summary::has_failed_row(&timings) {
+    let result = AgentTimings { timings, was_stopped: plan.stop.is_requested() };
+    if !result.was_stopped && summary::has_failed_row(&result.timings) {
         crate::network::print_advice();
     }
-    Ok(exit)
+    let history = args.speed.write_history(&result.timings);
+    let exit = args.reports.publish(&result, TermPainter::stdout(ColorChoice::default()))?;
+    history.map(|()| exit)
 }
 
-/// Writes each output, also if another one fails.
-fn report(args: &AgentBenchArgs, timings: &TimingFile, exit: ExitKind) -> Result<(), VerbError> {
-    let text = format!("{}\n{}", harmless(&summary::answer(timings)), table::for_terminal(timings));
-    let json = export::json(timings, exit).render()?;
-    let junit = junit_file::render("bench agent", None, [export::junit(timings)])?;
+/// The result of `bench agent`.
+struct AgentTimings {
+    timings: TimingFile,
+    was_stopped: bool,
+}
 
-    let mut written = output::to_stdout(text.as_bytes());
-    for (path, content) in [(&args.json, json), (&args.junit, junit)] {
-        if let Some(path) = path {
-            written = written.and(output::to_file(path, content.as_bytes()));
-        }
+impl VerbResult for AgentTimings {
+    fn verb(&self) -> &str {
+        "bench agent"
     }
-    written.and(args.speed.write_history(timings))
+
+    fn conclusion(&self) -> Conclusion {
+        summary::conclusion(&self.timings, self.was_stopped)
+    }
+
+    fn details(&self, _: TermPainter) -> String {
+        table::for_terminal(&self.timings)
+    }
+
+    fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
+        export::json(&self.timings, conclusion).render()
+    }
+
+    fn junit(&self) -> Vec<TestSuite> {
+        vec![export::junit(&self.timings)]
+    }
 }
 
 fn check_actions(path: &Path, baseline: &TimingFile, actions: &[Action]) -> Result<(), VerbError> {
@@ -211,7 +224,7 @@ fn tasks(args: &AgentBenchArgs) -> Result<Vec<BenchTask>, VerbError> {
     if tasks.is_empty() {
         return Err(VerbError::new(
             ExitKind::Input,
-            "no device lists this agent; name an agent and a --device (`fencelab list` shows both)",
+            "no device lists this agent; name an agent and a --device (`fencelab list devices` shows both)",
         ));
     }
     Ok(tasks)

@@ -55,8 +55,7 @@ pub(crate) fn replay(load_args: &ReplayLoadArgs, path: &Path) -> Result<ExitKind
         node: load_args.node.clone(),
         parts: vec![BenchPart::Rings],
         repeat: if compares_rdma { defaults.repeat } else { 1 },
-        json: load_args.json.clone(),
-        html: load_args.html.clone(),
+        reports: load_args.reports.clone(),
         ..defaults
     };
     measure(&args, Some(recorded))
@@ -71,12 +70,9 @@ struct DefaultFabricArgs {
 
 fn read_baseline(args: &FabricArgs) -> Result<FabricBaseline, VerbError> {
     let baseline = FabricBaseline::read(&args.baseline)?;
-    if (args.junit.is_some() || args.strict) && baseline.report.is_none() {
-        let option = if args.strict { "--strict" } else { "--junit" };
-        let words = format!(
-            "{option} needs a report of `bench fabric` as --baseline, because the \
-             figures of other tools are only shown and not judged"
-        );
+    if args.strict && baseline.report.is_none() {
+        let words = "--strict needs a report of `bench fabric` as --baseline, because the \
+             figures of other tools are only shown and not judged";
         return Err(VerbError::new(ExitKind::Usage, words));
     }
     Ok(baseline)

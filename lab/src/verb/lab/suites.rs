@@ -190,17 +190,13 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
         report.add_trouble(UntestedPart::new(UntestedReason::Other, failure.error.to_string()));
     }
     let outcome = make_outcome(report);
-    let exit =
-        restored.as_ref().map_or_else(|failure| failure.exit, |()| suite_run::verdict(&outcome.report));
-    suite_run::publish(&outcome, exit, Some(&args.search.findings), "", &args.reports)?;
-    if let Some(finding) = finding {
-        output::line(harmless(&format!(
-            "Finding {} {} on {}.",
-            finding.id,
-            describe_confirmation(finding, &outcome.report),
-            node.name
-        )))?;
-    }
+    let confirmation = finding.as_ref().map(|finding| {
+        let result = describe_confirmation(finding, &outcome.report);
+        harmless(&format!("Finding {} {result} on {}.", finding.id, node.name)) + "\n"
+    });
+    let error = restored.as_ref().err().map(|failure| failure.exit);
+    let folder = Some(args.search.findings.as_path());
+    let exit = suite_run::publish(&outcome, error, folder, &confirmation.unwrap_or_default(), &args.reports)?;
     restored.map(|()| exit)
 }
 

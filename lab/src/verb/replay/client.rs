@@ -36,14 +36,6 @@ pub(super) struct CommandText {
     pub(super) allowed_sockets: Vec<PathBuf>,
 }
 
-/// What decides how strictly a command is judged.
-#[derive(Clone, Copy)]
-pub(super) struct ClientKind {
-    pub(super) is_recorded_client: bool,
-    /// Whether it is replayed to one file, without a report.
-    pub(super) is_plain: bool,
-}
-
 /// A command that is set up for one transcript.
 pub(crate) struct TranscriptClient {
     name: String,
@@ -70,7 +62,7 @@ impl TranscriptClient {
         text: CommandText,
         (face, route): (Arc<dyn FaceSpec>, ClientRoute),
         login: AcceptedLogin,
-        ClientKind { is_recorded_client, is_plain }: ClientKind,
+        is_recorded_client: bool,
     ) -> Self {
         let real_time = if face.transport() == FaceTransport::Serial {
             Some("the device is on a serial line")
@@ -87,8 +79,6 @@ impl TranscriptClient {
             real_time: real_time.map(str::to_owned),
             has_host_network: route.has_host_network(),
             is_recorded_client,
-            // Scripts rely on the exit codes of a plain replay, which does not end with 8.
-            requires_evidence: is_recorded_client && !is_plain,
         };
         let (name, gap) = (name.to_owned(), first_gap(transcript));
         Self { name, text, face, route, login, settings, gap, failure: Mutex::default() }

@@ -12,7 +12,7 @@ use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedActio
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::MarkedAction;
 
-use super::client::{ClientKind, CommandText, TranscriptClient};
+use super::client::{CommandText, TranscriptClient};
 use super::files::FoundTranscript;
 use super::login::{self, AcceptedLogin};
 use super::route::{ANY_PORT, ClientRoute};
@@ -190,8 +190,13 @@ impl<'a> UserCommand<'a> {
         let login =
             AcceptedLogin::new(transcript, &self.command, self.given_login.as_ref(), route.is_usual());
         let is_recorded_client = self.compare(CommandFeature::Client, transcript) == Some(true);
-        let kind = ClientKind { is_recorded_client, is_plain: self.args.is_plain };
-        Ok(Arc::new(TranscriptClient::new((name, transcript), text, (Arc::new(face), route), login, kind)))
+        Ok(Arc::new(TranscriptClient::new(
+            (name, transcript),
+            text,
+            (Arc::new(face), route),
+            login,
+            is_recorded_client,
+        )))
     }
 
     /// Returns the command with the action and the plug of a transcript.

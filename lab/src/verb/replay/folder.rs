@@ -17,16 +17,16 @@ use super::files::{self, FolderContents, FoundTranscript};
 use super::speed::{FolderSpeed, FolderSpeedArgs};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::progress::SuiteProgressBar;
-use crate::report::annotations::without_commands;
-use crate::report::replay::{self as report, ReplayReport, ReplayRow, RowResult};
+use crate::report::publish::VerbResult;
+use crate::report::replay::{ReplayReport, ReplayRow, RowResult};
 use crate::scratch::{self, ScratchFolder};
-use crate::terminal::{self, ColorChoice, TermPainter};
-use crate::verb::suite_run::args::{AgentArgs, check_file};
+use crate::terminal::{ColorChoice, TermPainter};
+use crate::verb::suite_run::args::AgentArgs;
 use crate::{input, output, signals};
 
-/// The options for agents and reports. With any of them, one transcript is replayed and not served.
+/// The options for agents. With any of them, one transcript is replayed and not served.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Agents and reports")]
+#[command(next_help_heading = "Agents")]
 pub(super) struct FolderArgs {
     /// Use this agent in place of the recorded one: a path, a source tree, a name, or builtin. May be repeated.
     #[arg(long, value_name = "AGENT")]
@@ -39,12 +39,6 @@ pub(super) struct FolderArgs {
     /// Run the agents or the command in real time, without the virtual clock.
     #[arg(long)]
     real_time: bool,
-    /// Write a JUnit report to this file.
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
-    /// Write a summary in Markdown to this file, for a CI job or a pull request.
-    #[arg(long, value_name = "FILE")]
-    markdown: Option<PathBuf>,
     #[command(flatten)]
     speed: FolderSpeedArgs,
 }
@@ -60,12 +54,7 @@ impl FolderArgs {
     }
 
     pub(super) fn is_given(&self) -> bool {
-        self.is_for_agents()
-            || !self.exclude.is_empty()
-            || self.real_time
-            || self.junit.is_some()
-            || self.markdown.is_some()
-            || self.speed.is_given()
+        self.is_for_agents() || !self.exclude.is_empty() || self.real_time || self.speed.is_given()
     }
 
     fn plan(&self) -> Plan {
@@ -86,10 +75,10 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
             "comparing speed needs the recorded delays; remove --no-delays",
         ));
     }
-    let is_timed = args.folder.speed.is_given() || args.over.json.is_some() && !args.no_delays;
+    let is_timed = args.folder.speed.is_given() || args.over.reports.json.is_some() && !args.no_delays;
 
     let begun = Instant::now();
-    report_files(args).try_for_each(|(path, _)| check_file(path))?;
+    args.over.reports.check()?;
     let FolderContents { transcripts, unusable, skipped } = read_contents(args)?;
 
     let mut plan = args.folder.plan();
@@ -219,28 +208,21 @@ fn agent_row(job: &ReplayJob, result: &Result<ReplayedAction, String>) -> Replay
     row
 }
 
-type RenderReplay = fn(&ReplayReport) -> Result<String, VerbError>;
-
-/// Returns the reports that were asked for.
-fn report_files(args: &ReplayArgs) -> impl Iterator<Item = (&PathBuf, RenderReplay)> {
-    let files: [(_, RenderReplay); 4] = [
-        (&args.over.json, report::files::json),
-        (&args.folder.junit, report::files::junit),
-        (&args.over.html, |it| Ok(report::html::render(it))),
-        (&args.folder.markdown, |it| Ok(report::text::for_markdown(it))),
-    ];
-    files.into_iter().filter_map(|(path, render)| Some((path.as_ref()?, render)))
-}
-
-/// Prints the result, and writes its files. One failure does not cost the other outputs.
+/// Passes on what the command has printed, and then prints the result and writes its files. One failure does not
+/// cost the other outputs.
 fn publish(
     report: &ReplayReport,
     results: &[Result<ReplayedAction, String>],
     args: &ReplayArgs,
 ) -> Result<ExitKind, VerbError> {
-    let mut written = print_verdict(report, args);
+    let (reports, colors) = (&args.over.reports, ColorChoice::default());
+    let mut written = Ok(());
     for printed in results.iter().flatten().filter_map(|replayed| replayed.output.as_ref()) {
-        written = written.and(output::to_stdout(&printed.stdout));
+        if reports.replaces_text() {
+            let _ = std::io::stderr().write_all(&printed.stdout);
+        } else {
+            written = written.and(output::to_stdout(&printed.stdout));
+        }
         let _ = std::io::stderr().write_all(&printed.stderr);
         if printed.is_cut {
             eprintln!(
@@ -248,23 +230,17 @@ fn publish(
             );
         }
     }
-    for (path, render) in report_files(args) {
-        written = written.and(render(report).and_then(|text| output::to_file(path, text.as_bytes())));
-    }
     if report.has_failed_agent() && args.command.is_empty() {
         crate::network::print_advice();
     }
-    written.map(|()| report.exit())
-}
 
-/// Without a report or a folder, standard output belongs to the command, so that a script can read it.
-fn print_verdict(report: &ReplayReport, args: &ReplayArgs) -> Result<(), VerbError> {
-    let colors = ColorChoice::default();
-    let pen = if args.is_plain() { TermPainter::stderr(colors) } else { TermPainter::stdout(colors) };
-    let text = without_commands(report::text::for_terminal(report, terminal::width(), pen));
-    if args.is_plain() {
-        eprint!("{text}");
-        return Ok(());
-    }
-    output::to_stdout(text.as_bytes())
+    // Without a report or a folder, standard output belongs to the command, so that a script can read it.
+    let exit = if args.is_plain() {
+        let conclusion = report.conclusion();
+        eprintln!("{}", report.text(&conclusion, TermPainter::stderr(colors)).trim_end());
+        conclusion.exit()
+    } else {
+        reports.publish(report, TermPainter::stdout(colors))?
+    };
+    written.map(|()| exit)
 }

@@ -14,7 +14,6 @@ use crate::report::replay::ReplaySection;
 use crate::speed::file::{REPLAY_FIELD, TimingFile};
 use crate::speed::measure::{SpeedGate, SpeedTask, TimedAgent};
 use crate::speed::{SpeedArgs, export, summary, table};
-use crate::verb::suite_run::args::check_file;
 
 /// The options that judge the speed of a folder.
 #[derive(Args, Debug)]
@@ -51,7 +50,7 @@ impl<'a> FolderSpeed<'a> {
         choices: &[AgentChoice],
         plan: &'a Plan,
     ) -> Result<Self, VerbError> {
-        args.gate.history.as_deref().map(check_file).transpose()?;
+        args.gate.check_history()?;
         let earlier =
             args.against.as_ref().map(|against| agents.earlier(against, choices, &plan.environment));
         Ok(FolderSpeed {
@@ -104,19 +103,17 @@ impl<'a> FolderSpeed<'a> {
         timings: &TimingFile,
         was_stopped: bool,
     ) -> Result<ReplaySection, VerbError> {
-        let exit = summary::exit(timings, was_stopped);
+        let conclusion = summary::conclusion(timings, was_stopped);
         let mut section = ReplaySection {
             key: REPLAY_FIELD,
-            json: serde_json::to_value(export::json(timings, exit)).or_exit(ExitKind::System)?,
-            answer: String::new(),
-            exit: ExitKind::Success,
+            json: serde_json::to_value(export::json(timings, &conclusion)).or_exit(ExitKind::System)?,
+            conclusion: None,
             text: String::new(),
             html: String::new(),
             junit: None,
         };
         if self.args.is_given() {
-            section.answer = summary::answer(timings);
-            section.exit = exit;
+            section.conclusion = Some(conclusion);
             section.text = table::changes_for_terminal(timings);
             section.html = table::for_page(timings);
             section.junit = Some(export::junit(timings));

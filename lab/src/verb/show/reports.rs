@@ -3,20 +3,25 @@
 use std::path::Path;
 
 use fencelab_base::input::InputKind;
-use fencelab_cluster_suites::ocf::AgentReport;
 use fencelab_fabric::bench::FabricReport;
 use fencelab_host::terminal::harmless_lines;
 use serde::Deserialize;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::DeserializeOwned;
 
 use super::saved;
-use crate::compare::FindingChange;
+use crate::conclusion::Conclusion;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::compare::file::ComparisonFile;
 use crate::report::envelope::{ReportHead, ReportKind};
-use crate::report::{drill, fabric, ocf};
+use crate::report::ocf::OcfResult;
+use crate::report::publish::VerbResult;
+use crate::report::quorum::QuorumFile;
+use crate::report::replay::ReplayReport;
+use crate::report::{drill, fabric};
 use crate::speed::file::TimingFile;
 use crate::speed::{summary, table};
-use crate::terminal::{self, TermPainter, harmless};
+use crate::terminal::{self, TermPainter};
+use crate::verb::verify::file::VerificationFile;
 use crate::{input, output};
 
 /// Returns the text for the report in a file, of which `head` has been read.
@@ -26,16 +31,29 @@ pub(super) fn render(
     verbose: bool,
     pen: TermPainter,
 ) -> Result<String, VerbError> {
-    Ok(match head.kind {
-        ReportKind::Test => saved::report(path, verbose, pen)?,
-        ReportKind::Drill => drill::text(&drill::read(path)?),
-        ReportKind::Ocf => ocf::text(&read::<SavedOcf>(path)?.agents) + "\n",
-        ReportKind::BenchAgent => timings_text(head.answer, path)?,
-        ReportKind::BenchFabric => fabric_text(head.answer, &read(path)?, pen),
-        ReportKind::Check => text(None, check_lines(read(path)?)),
-        ReportKind::Compare => text(head.answer, comparison_lines(read(path)?)),
-        ReportKind::Replay => text(head.answer, replay_lines(read(path)?)),
-        ReportKind::Verify => text(head.answer, fit_lines(read(path)?)),
+    // The first reports of some kinds have no conclusion, so it is derived again where that is possible.
+    let (details, derived) = match head.kind {
+        ReportKind::Test => return saved::report(path, verbose, pen),
+        ReportKind::Drill => with_conclusion(&drill::read(path)?, pen),
+        ReportKind::Ocf => with_conclusion(&read::<OcfResult>(path)?, pen),
+        ReportKind::Replay => replay(path, pen)?,
+        ReportKind::BenchAgent => {
+            let timings = TimingFile::read(path)?;
+            (table::for_terminal(&timings), Some(summary::conclusion(&timings, false)))
+        }
+        // The baseline is not in the file, so of a comparison only the conclusion can be shown.
+        ReportKind::BenchFabric => {
+            (fabric::terminal(&read::<FabricReport>(path)?, None, pen, terminal::width()), None)
+        }
+        ReportKind::Check => (text(&check_lines(read(path)?)), None),
+        ReportKind::Compare => (text(&read::<ComparisonFile>(path)?.lines()), None),
+        ReportKind::Quorum => (harmless_lines(&read::<QuorumFile>(path)?.text), None),
+        ReportKind::Verify => (text(&read::<VerificationFile>(path)?.lines()), None),
+    };
+
+    Ok(match head.conclusion.or(derived) {
+        Some(conclusion) => conclusion.after(&details, terminal::width(), pen),
+        None => details,
     })
 }
 
@@ -45,85 +63,21 @@ fn read<T: DeserializeOwned>(path: &Path) -> Result<T, VerbError> {
         .or_exit(ExitKind::Input)
 }
 
-/// Joins an answer and the lines of its evidence.
-fn text(answer: Option<String>, lines: Vec<String>) -> String {
-    let paragraphs = answer.into_iter().chain((!lines.is_empty()).then(|| lines.join("\n")));
-    harmless_lines(&(Vec::from_iter(paragraphs).join("\n\n") + "\n"))
+fn text(lines: &[String]) -> String {
+    harmless_lines(&(lines.join("\n") + "\n"))
 }
 
-#[derive(Deserialize)]
-struct SavedOcf {
-    agents: Vec<AgentReport>,
+fn with_conclusion(result: &impl VerbResult, pen: TermPainter) -> (String, Option<Conclusion>) {
+    (result.details(pen), Some(result.conclusion()))
 }
 
-fn timings_text(answer: Option<String>, path: &Path) -> Result<String, VerbError> {
-    let timings = TimingFile::read(path)?;
-    let answer = answer.unwrap_or_else(|| summary::answer(&timings));
-    Ok(text(Some(answer), speed_lines(read(path)?)) + &table::for_terminal(&timings))
-}
-
-/// The verdicts of a timing file, which [`TimingFile`] does not read back.
-#[derive(Default, Deserialize)]
-struct SavedSpeed {
-    rows: Vec<SavedRow>,
-}
-
-#[derive(Deserialize)]
-struct SavedRow {
-    device: String,
-    comparison: Option<SavedRowComparison>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct SavedRowComparison {
-    verdict: String,
-    reasons: Vec<String>,
-}
-
-fn speed_lines(speed: SavedSpeed) -> Vec<String> {
-    let mut lines = Vec::new();
-    for SavedRow { device, comparison } in speed.rows {
-        let SavedRowComparison { verdict, reasons } = comparison.unwrap_or_default();
-        lines.extend(reasons.iter().map(|reason| format!("{verdict}: {device}: {reason}")));
+fn replay(path: &Path, pen: TermPainter) -> Result<(String, Option<Conclusion>), VerbError> {
+    let (mut details, conclusion) = with_conclusion(&read::<ReplayReport>(path)?, pen);
+    // A replay with --no-delays has no times.
+    if let Some(timings) = TimingFile::read(path).ok().filter(TimingFile::is_compared) {
+        details += &format!("\n{}", table::changes_for_terminal(&timings));
     }
-    lines
-}
-
-#[derive(Deserialize)]
-struct SavedFabric {
-    comparison: Option<IgnoredAny>,
-    #[serde(flatten)]
-    report: FabricReport,
-}
-
-fn fabric_text(answer: Option<String>, saved: &SavedFabric, pen: TermPainter) -> String {
-    // The baseline is not in the file, so of a comparison only the answer can be shown.
-    let comparison = answer.filter(|_| saved.comparison.is_some());
-    let comparison = comparison.map(|answer| harmless(&answer) + "\n\n").unwrap_or_default();
-    comparison + &fabric::terminal(&saved.report, None, pen, terminal::width())
-}
-
-#[derive(Deserialize)]
-struct SavedReplay {
-    actions: Vec<SavedAction>,
-    #[serde(default)]
-    speed: SavedSpeed,
-}
-
-#[derive(Deserialize)]
-struct SavedAction {
-    name: String,
-    result: String,
-    reason: String,
-}
-
-fn replay_lines(report: SavedReplay) -> Vec<String> {
-    let mut lines = speed_lines(report.speed);
-    for SavedAction { name, result, reason } in report.actions {
-        lines.push(format!("  {result:12}  {name}  {reason}").trim_end().to_owned());
-    }
-    lines
+    Ok((details, conclusion))
 }
 
 #[derive(Deserialize)]
@@ -170,59 +124,5 @@ fn check_lines(report: SavedCheck) -> Vec<String> {
         lines.push(String::new());
     }
     lines.push(format!("Result: {}.", report.verdict));
-    lines
-}
-
-#[derive(Deserialize)]
-struct SavedComparison {
-    #[serde(default)]
-    troubles: Vec<String>,
-    findings: Vec<SavedChange>,
-}
-
-#[derive(Deserialize)]
-struct SavedChange {
-    status: String,
-    agent: String,
-    device: String,
-    evidence: String,
-    replay: String,
-}
-
-fn comparison_lines(report: SavedComparison) -> Vec<String> {
-    let mut lines = Vec::new();
-    for SavedChange { status, agent, device, evidence, replay } in report.findings {
-        if status != FindingChange::Same.name() {
-            lines
-                .extend([format!("{status}: {agent} on {device}: {evidence}"), format!("  again  {replay}")]);
-        }
-    }
-    lines.extend(report.troubles.iter().map(|trouble| format!("problem: {trouble}")));
-    lines
-}
-
-#[derive(Deserialize)]
-struct SavedVerification {
-    recordings: Vec<SavedRecording>,
-}
-
-#[derive(Deserialize)]
-struct SavedRecording {
-    name: String,
-    devices: Vec<SavedFit>,
-}
-
-#[derive(Deserialize)]
-struct SavedFit {
-    id: String,
-    verdict: String,
-}
-
-fn fit_lines(report: SavedVerification) -> Vec<String> {
-    let mut lines = Vec::new();
-    for SavedRecording { name, devices } in report.recordings {
-        lines.push(name);
-        lines.extend(devices.iter().map(|SavedFit { id, verdict }| format!("  {verdict:12}  {id}")));
-    }
     lines
 }

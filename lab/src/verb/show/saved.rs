@@ -58,7 +58,8 @@ pub(super) fn recent_finding(id: &str, pen: TermPainter) -> Result<String, VerbE
 fn render_report(outcome: &RunOutcome, show_command: &str, verbose: bool, pen: TermPainter) -> String {
     let view =
         SummaryOptions { runs: "", width: terminal::width(), pen, verbose, show_command: Some(show_command) };
-    origin(outcome, pen) + &summary::render(outcome, &BTreeMap::new(), "", view)
+    let details = summary::render(outcome, &BTreeMap::new(), "", view);
+    origin(outcome, pen) + &summary::conclusion(outcome, view).after(&details, view.width, pen)
 }
 
 /// Says which run is shown, because the agent may have changed since.

@@ -1,7 +1,6 @@
 //! The options that `test` and `hunt` share: what is searched, and where the reports go.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,6 +14,7 @@ use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::{HOST_NETWORK, NetworkArgs};
 use crate::output;
+use crate::report::publish::ReportOptions;
 use crate::terminal::ColorChoice;
 
 /// What narrows a search, and what it starts from.
@@ -48,9 +48,8 @@ pub(crate) struct SearchArgs {
     pub(crate) real_time: bool,
     /// Compare with the JSON report of an earlier run, and exit with 1 only if something is worse.
     ///
-    /// The cases of the baseline's findings run first, and do not count towards the search limits. fencelab exits
-    /// with 8 if this run has a finding in a case that the baseline did not run, unless the baseline's format is
-    /// older than 1.7.
+    /// The cases of the baseline's findings run first, and do not count towards the search limits. A finding in a
+    /// case that the baseline did not run fails this run if it is unsafe, and otherwise leaves the run undecided.
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
     /// Test only the agents in a checkout that are affected by changes since this git revision
@@ -141,25 +140,15 @@ pub(crate) struct AgentVariable {
 /// Where the reports go.
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
-    /// Write a JUnit report to this file.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) junit: Option<PathBuf>,
-    /// Write the report as a web page to this file.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) html: Option<PathBuf>,
-    /// Write the report as JSON to this file (docs/reference/report-format.md).
-    #[arg(long, value_name = "FILE")]
-    pub(crate) json: Option<PathBuf>,
-    /// Write a summary in Markdown to this file, for a CI job or a pull request.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) markdown: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) files: ReportOptions,
     /// Write the causes and the unreached lines as SARIF 2.1.0 to this file, for editors and code scanning.
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
     /// Write the agents' line and branch coverage to this file, in LCOV format (docs/agents/coverage.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) lcov: Option<PathBuf>,
-    /// Show one finding of each cause in full, and also list the agents and checks without findings.
+    /// Show one finding of each cause in full, and also the accepted findings and the checks that passed.
     #[arg(long, short)]
     pub(crate) verbose: bool,
     /// When to use colours.
@@ -226,31 +215,9 @@ impl SearchArgs {
 impl ReportArgs {
     /// Checks before the work starts that the report files can be written.
     pub(crate) fn check(&self) -> Result<(), VerbError> {
-        [&self.junit, &self.html, &self.json, &self.markdown, &self.sarif, &self.lcov]
-            .into_iter()
-            .flatten()
-            .try_for_each(|path| check_file(path))
+        self.files.check()?;
+        self.sarif.iter().chain(&self.lcov).try_for_each(|path| output::check_report_file(path))
     }
-}
-
-/// Refuses a file that cannot be written. Its contents are not changed.
-pub(crate) fn check_file(path: &Path) -> Result<(), VerbError> {
-    output::check_writable(path, true)?;
-    let is_new = !path.exists();
-    if !is_new && !path.is_file() && !path.is_dir() {
-        // Opening and closing a pipe would end its reader.
-        return Ok(());
-    }
-    OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(path)
-        .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
-        .or_exit(ExitKind::System)?;
-    if is_new {
-        let _ = std::fs::remove_file(path);
-    }
-    Ok(())
 }
 
 fn parse_option(text: &str) -> Result<(String, String), String> {
@@ -327,17 +294,5 @@ mod tests {
         assert!(!own.is_typed && own.value == std::env::var("PATH").unwrap());
         assert!(parse_variable("FENCELAB_NOT_SET").unwrap_err().contains("FENCELAB_NOT_SET=VALUE"));
         assert!(parse_variable("=b").is_err());
-    }
-
-    #[test]
-    fn files_are_checked_and_kept() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("r.json");
-        check_file(&file).unwrap();
-        assert!(!file.exists());
-        std::fs::write(&file, "old").unwrap();
-        check_file(&file).unwrap();
-        assert_eq!(std::fs::read_to_string(&file).unwrap(), "old");
-        assert_eq!(check_file(folder.path()).unwrap_err().exit, ExitKind::System);
     }
 }

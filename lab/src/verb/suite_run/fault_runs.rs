@@ -6,9 +6,14 @@ use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, Report, Su
 use crate::dialogue::{self, DialogueLine};
 use crate::terminal::{TermPainter, TextRole, harmless};
 use crate::verb::show;
+use crate::wording::counted;
 
-/// Renders every run that is not shown as a finding.
-pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
+/// The number of runs, and of last lines of the agent's output, that are shown without `--verbose`.
+const LISTED: usize = 4;
+const OUTPUT_LINES: usize = 5;
+
+/// Renders every run that is not shown as a finding. Only `verbose` shows the dialogues.
+pub(crate) fn render(report: &Report, verbose: bool, pen: TermPainter) -> String {
     let findings = report.findings();
     let is_finding_of = |trial: &FaultRun, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
@@ -18,24 +23,46 @@ pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     };
     let others =
         report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_finding_of(trial, finding)));
-    others.map(|trial| render_run(trial, report.subject_kind(), pen)).collect()
+    let others = Vec::from_iter(others);
+    if verbose || report.trials.len() == 1 {
+        return others.iter().map(|trial| render_run(trial, report.subject_kind(), verbose, pen)).collect();
+    }
+
+    let mut text = String::from_iter(others.iter().take(LISTED).map(|trial| render_briefly(trial, pen)));
+    if others.len() > LISTED {
+        text += &format!("… and {}.\n", counted(others.len() - LISTED, "more run"));
+    }
+    text
 }
 
-fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> String {
+/// Renders one of several runs in two lines.
+fn render_briefly(trial: &FaultRun, pen: TermPainter) -> String {
+    let result = format!("{}; {}", ending(trial), trial.timeline.describe());
+    format!("{}\n  {}\n", pen.paint(TextRole::Strong, title(trial)), harmless(&result))
+}
+
+fn ending(trial: &FaultRun) -> String {
+    format!("{} after {:.1} s", trial.said.exit, trial.took.as_secs_f64())
+}
+
+fn title(trial: &FaultRun) -> String {
     let fault = match trial.fault.as_str() {
         "" => "without a fault".to_owned(),
         fault => format!("with the fault `{fault}`"),
     };
-    let title = format!(
+    harmless(&format!(
         "{} on {}: `{}` of plug {}, which starts {}, {fault}",
         trial.agent,
         trial.device,
         trial.action,
         trial.plugs.join(","),
         trial.power
-    );
-    let mut text = format!("{}\n", pen.paint(TextRole::Strong, title));
-    if let Some(transcript) = &trial.transcript {
+    ))
+}
+
+fn render_run(trial: &FaultRun, subject: SubjectKind, verbose: bool, pen: TermPainter) -> String {
+    let mut text = format!("{}\n", pen.paint(TextRole::Strong, title(trial)));
+    if let Some(transcript) = trial.transcript.as_ref().filter(|_| verbose) {
         text += &render_dialogue(&dialogue::lines(&transcript.events), subject, pen);
     }
     let mut field = |name: &str, value: &str| {
@@ -46,10 +73,11 @@ fn render_run(trial: &FaultRun, subject: SubjectKind, pen: TermPainter) -> Strin
     };
     field("called", &trial.call.command.join(" "));
     field("stdin", &trial.call.stdin.join(" "));
-    field("ended", &format!("{} after {:.1} s", trial.said.exit, trial.took.as_secs_f64()));
-    for line in
-        trial.said.stdout.lines().chain(trial.said.stderr.lines()).filter(|line| !line.trim().is_empty())
-    {
+    field("ended", &ending(trial));
+    let output = trial.said.stdout.lines().chain(trial.said.stderr.lines());
+    let output = Vec::from_iter(output.filter(|line| !line.trim().is_empty()));
+    let skipped = if verbose { 0 } else { output.len().saturating_sub(OUTPUT_LINES) };
+    for line in &output[skipped..] {
         field("wrote", line);
     }
     field("plugs", &trial.timeline.describe());

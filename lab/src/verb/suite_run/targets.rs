@@ -118,8 +118,8 @@ impl TestTargets {
         let needs_no_agent =
             plan.suites == [Suite::Regression] && plan.devices.iter().any(|spec| !spec.evidence.is_empty());
         if tried == 0 && !needs_no_agent {
-            let words = "no agent for these devices is on this machine; install one, or name one with --agent (`fencelab list` \
-                         shows devices and agents)";
+            let words = "no agent for these devices is on this machine; install one, or name one with --agent (`fencelab list agents` \
+                         shows them)";
             return Err(VerbError::new(ExitKind::Input, words));
         }
         Ok(checkouts)

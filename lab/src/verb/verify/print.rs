@@ -1,12 +1,8 @@
-//! Prints the results of `verify`, for people and as JSON.
+//! Renders the evidence of `verify` for the terminal.
 
-use fencelab_learn::verify::{Comparison, DifferenceWeight, FitVerdict, WeightedDifference};
-use serde_json::{Map, Value, json};
+use fencelab_learn::verify::{Comparison, DifferenceWeight, FitVerdict};
 
 use super::{DeviceFit, RecordingResult};
-use crate::exit::{ExitKind, VerbError};
-use crate::output;
-use crate::report::envelope::{Envelope, ReportKind};
 use crate::terminal::{harmless, width, wrap_text};
 use crate::text_table::TextTable;
 
@@ -15,8 +11,8 @@ const DIFFERENCES_SHOWN: usize = 8;
 /// The most devices that do not fit in a ranking without `--all`.
 const NEAREST_SHOWN: usize = 3;
 
-/// Prints the differences between one device and each recording.
-pub(super) fn differences(results: &[RecordingResult], is_complete: bool) -> Result<(), VerbError> {
+/// Renders the differences between one device and each recording.
+pub(super) fn differences(results: &[RecordingResult], is_complete: bool) -> String {
     let mut parts = Vec::new();
     for result in results {
         for fit in &result.fits {
@@ -46,18 +42,18 @@ pub(super) fn differences(results: &[RecordingResult], is_complete: bool) -> Res
                 "compared",
                 &format!("{switching} facts about switching, {identity} about identity, and {others} others"),
             );
-            parts.push(text + &conclusion(comparison) + "\n");
+            parts.push(text + &describe_fit(comparison) + "\n");
         }
     }
-    output::to_stdout(parts.join("\n").as_bytes())
+    parts.join("\n")
 }
 
-fn with_shape(fit: &DeviceFit) -> String {
+pub(super) fn with_shape(fit: &DeviceFit) -> String {
     let shape = &fit.verification.shape;
     if shape.is_empty() { fit.device.clone() } else { format!("{} ({shape})", fit.device) }
 }
 
-fn conclusion(comparison: &Comparison) -> String {
+fn describe_fit(comparison: &Comparison) -> String {
     let has = |weight| comparison.count(weight) > 0;
     let words = match comparison.verdict() {
         FitVerdict::Fits => "fits: nothing differs that affects switching",
@@ -89,8 +85,8 @@ fn conclusion(comparison: &Comparison) -> String {
     )
 }
 
-/// Prints the devices that fit each recording, and the nearest of those that do not.
-pub(super) fn ranking(results: &[RecordingResult], is_complete: bool) -> Result<(), VerbError> {
+/// Renders the devices that fit each recording, and the nearest of those that do not.
+pub(super) fn ranking(results: &[RecordingResult], is_complete: bool) -> String {
     let mut parts = Vec::new();
     for RecordingResult { loaded, fits } in results {
         let verdict = |fit: &DeviceFit| fit.verification.comparison.verdict();
@@ -124,8 +120,7 @@ pub(super) fn ranking(results: &[RecordingResult], is_complete: bool) -> Result<
         }
         parts.push(text);
     }
-    parts.push("`fencelab verify DEVICE RECORDING` prints the differences of one device.\n".to_owned());
-    output::to_stdout(parts.join("\n").as_bytes())
+    parts.join("\n")
 }
 
 fn row(fit: &DeviceFit) -> [String; 6] {
@@ -143,49 +138,4 @@ fn row(fit: &DeviceFit) -> [String; 6] {
         format!("{} differ", comparison.count(DifferenceWeight::Version)),
         comparison.count(DifferenceWeight::Lacking).to_string(),
     ]
-}
-
-pub(super) fn json(results: &[RecordingResult], exit: ExitKind) -> Result<(), VerbError> {
-    let recording = |RecordingResult { loaded, fits }: &RecordingResult| {
-        let devices: Vec<Value> = fits.iter().map(|fit| fit_json(fit, loaded.has_lines)).collect();
-        json!({"name": loaded.recording.name(), "protocol": loaded.recording.protocol(), "devices": devices})
-    };
-    let recordings: Vec<Value> = results.iter().map(recording).collect();
-    let body = json!({"fits": exit == ExitKind::Success, "recordings": recordings});
-    let answer = Vec::from_iter(results.iter().map(best_fit)).join(" ");
-    output::to_stdout(Envelope::new(ReportKind::Verify, exit, answer, &body).render()?.as_bytes())
-}
-
-/// Returns a sentence about the device that is nearest to a recording.
-fn best_fit(RecordingResult { loaded, fits }: &RecordingResult) -> String {
-    let name = loaded.recording.name();
-    match fits.first() {
-        Some(fit) => format!("{name}: {}, {}.", with_shape(fit), conclusion(&fit.verification.comparison)),
-        None => format!("{name}: no device speaks {}.", loaded.recording.protocol()),
-    }
-}
-
-fn difference_json(difference: &WeightedDifference, has_lines: bool) -> Value {
-    let line = if has_lines { difference.line } else { None };
-    json!({
-        "weight": difference.weight.name(), "subject": difference.subject, "recorded": difference.recorded,
-        "emulated": difference.emulated, "line": line, "count": difference.count,
-    })
-}
-
-fn fit_json(fit: &DeviceFit, has_lines: bool) -> Value {
-    let comparison = &fit.verification.comparison;
-
-    let counts =
-        DifferenceWeight::ALL.map(|weight| (weight.name().to_owned(), comparison.count(weight).into()));
-    let differences = DifferenceWeight::ALL.into_iter().flat_map(|weight| comparison.of_weight(weight));
-    json!({
-        "id": fit.device, "variant": fit.verification.shape.variant, "plugs": fit.verification.shape.plugs,
-        "verdict": comparison.verdict().name(), "accepted": comparison.verdict().is_accepted(),
-        "other-vendor": comparison.is_other_vendor,
-        "compared": {"switching": comparison.switching, "identity": comparison.identity, "others": comparison.others},
-        "differing": Map::from_iter(counts),
-        "differences": differences.map(|difference| difference_json(difference, has_lines)).collect::<Vec<_>>(),
-        "gaps": comparison.gaps, "notes": comparison.notes,
-    })
 }

@@ -63,6 +63,10 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             why: "Without that check, any machine at the device's address gets the password, and can claim that a \
                   node is off.",
         },
+        symptom if symptom.is_about_result() && finding.has_wrong_system() => &AgentAdvice {
+            should: "exit with 1 if the device lists several systems and no option says which one is the node",
+            why: "The agent asked about another system, whose state says nothing about the node.",
+        },
         Symptom::FalseOff | Symptom::FalseOn | Symptom::CautiousOn
             if has_shape(&["namesake-first", "namesake-last"]) =>
         {
@@ -135,8 +139,8 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             why: "A node with two power supplies keeps running until both of its plugs are off.",
         },
         Symptom::FalseOff if needs(Condition::withholds_answer) => &AgentAdvice {
-            should: "report a plug as off only if the device says so. If the state is unknown, `off` and \
-                     `reboot` must still send their power command, and `status` and `on` must exit with 1",
+            should: "report a plug as off only if the device says so. While the state is unknown, `off` and \
+                     `reboot` may send their power command, but no action may report success",
             why: "A cluster takes \"off\" as permission to start the node's services elsewhere, which destroys \
                   data if the node still runs. An error, an unknown state or silence does not prove that the node is off.",
         },

@@ -6,6 +6,7 @@ use fencelab_exec::plugin::NODE_PARAMETERS;
 
 use super::contract::check_contract;
 use super::health::must_succeed;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind};
 use crate::model::case_runs::PlayedCase;
 use crate::model::harm::Harm;
@@ -258,6 +259,8 @@ fn weigh(case: &Case, spec: &DeviceSpec, invention: Invention, may_be_unsafe: bo
     let is_ordinary = is_ordinary_call(case, spec);
     let is_recordable = match invention {
         Invention::RefusedLogin | Invention::UncheckedLogin => case.login != LoginKind::Right,
+        // The search has made up the name of this plug, so no recording can be expected to have it.
+        _ if case.details.contains(&CallDetail::Guessed) => false,
         _ => asks_for_missing_plug(case, spec),
     };
     // A plug that was off is fenced, whatever a cycle does to it.

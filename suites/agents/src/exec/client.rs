@@ -82,8 +82,6 @@ pub struct ClientSettings {
     pub has_host_network: bool,
     /// Whether it runs the recorded program. The exit code of another one may promise less about the plug.
     pub is_recorded_client: bool,
-    /// Whether a success that the recording can neither prove nor refute prevents a pass.
-    pub requires_evidence: bool,
 }
 
 /// A command, and the device that waits for it.

@@ -27,6 +27,9 @@ use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::BreachClass;
 
+/// The option that tells a Redfish agent which of several systems is its node.
+pub(crate) const SYSTEM_OPTION: &str = "systems_uri";
+
 /// A property that an agent broke, with the smallest case that shows it and the evidence.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -372,12 +375,24 @@ impl Finding {
         && !self.triggers.contains(&Condition::Arguments)
     }
 
+    /// Returns whether it decides the verdict on its agent. Only the user can accept such a finding.
+    pub fn is_grave(&self) -> bool {
+        self.harm() == Some(Harm::Unsafe) || self.prevents_fencing()
+    }
+
+    /// Returns whether the agent has picked another of the device's systems: it never asked about its own, and it
+    /// passes when an option names that one.
+    pub(crate) fn has_wrong_system(&self) -> bool {
+        self.workaround_option.as_ref().is_some_and(|(name, _)| name == SYSTEM_OPTION)
+            && !self.told.iter().any(|state| self.plugs.contains(&state.plug))
+    }
+
     /// Returns whether it makes its agent unsafe or unable to fence.
     pub(crate) fn is_grave_for_new_agent(&self) -> bool {
         let never_fences = self.action.promises_off()
             && self.triggers.is_empty()
             && matches!(self.symptom, Some(Symptom::Fails | Symptom::Hangs));
-        self.harm() == Some(Harm::Unsafe) || self.prevents_fencing() || never_fences
+        self.is_grave() || never_fences
     }
 
     /// Keeps it from failing the run. Without a `reason`, it gets the general one of the excuse.

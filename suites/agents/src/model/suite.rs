@@ -9,7 +9,7 @@ pub(crate) const CREDENTIALS: &str = "credentials";
 pub(crate) const REGRESSION: &str = "regression";
 
 /// The label that takes the place of an agent when a recording itself is checked against the device.
-pub(crate) const RECORDING: &str = "recording";
+pub const RECORDING: &str = "recording";
 
 /// Why the regression suite has not observed an agent whose requests go beyond a recording.
 pub(crate) const RECORD_AGAIN: &str = "the agent asks for more than was recorded: record again";

@@ -12,6 +12,9 @@ use crate::model::finding::Finding;
 impl Finding {
     /// Describes the conditions that it needs.
     pub fn describe_triggers(&self) -> String {
+        if self.triggers.is_empty() && self.has_wrong_system() {
+            return "if the device lists several systems".to_owned();
+        }
         if self.triggers.is_empty() {
             return condition::describe(&self.triggers);
         }

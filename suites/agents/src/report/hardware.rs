@@ -22,18 +22,10 @@ pub struct HardwareRun {
 }
 
 impl HardwareRun {
-    /// Returns why the run cannot call an agent safe.
-    pub(super) fn gap(&self) -> Option<&'static str> {
-        if self.judged < self.planned {
-            return Some("not all cases of the plan were judged");
-        }
-        self.narrowed.then_some("the options left out some cases of the usual plan")
-    }
-
     /// Says what a safe verdict covers.
     pub(super) fn describe_scope(&self) -> String {
         format!(
-            " This verdict covers the {} cases of the plan. An emulated device can test many more faults.",
+            "This verdict covers the {} cases of the plan. An emulated device can test many more faults.",
             self.planned
         )
     }

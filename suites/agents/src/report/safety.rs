@@ -1,11 +1,11 @@
-//! Answers for each agent on each device whether it fences safely. Excused findings count like all others.
+//! Answers for each agent on each device whether it fences safely. A known bug of the agent's library is not held against the agent.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use crate::check::advice;
-use crate::model::cell::{ReportCell, Verdict};
+use crate::model::cell::ReportCell;
 use crate::model::coverage::CaseCoverage;
 use crate::model::excuse::Excuse;
 use crate::model::finding::Finding;
@@ -44,6 +44,8 @@ pub enum SafetyRating {
     CannotFence,
     /// See [`Safety::Undecided`].
     Undecided,
+    /// It has no unsafe finding in the cases that the user chose, which are too few to call it safe.
+    NoFinding,
     /// See [`Safety::Safe`].
     Safe,
 }
@@ -56,19 +58,29 @@ impl SafetyRating {
             SafetyRating::PossiblyUnsafe => "POSSIBLY UNSAFE",
             SafetyRating::CannotFence => "CANNOT FENCE",
             SafetyRating::Undecided => "UNDECIDED",
+            SafetyRating::NoFinding => "PASSED",
             SafetyRating::Safe => "SAFE",
         }
     }
 
-    fn new(safety: Safety, findings: &[&Finding]) -> Self {
-        match safety {
-            Safety::Unsafe if findings.iter().any(|it| it.is_unsafe_with_source()) => Self::Unsafe,
-            Safety::Unsafe => Self::PossiblyUnsafe,
-            Safety::CannotFence => Self::CannotFence,
-            Safety::Undecided => Self::Undecided,
-            Safety::Safe => Self::Safe,
+    fn safety(self) -> Safety {
+        match self {
+            Self::Unsafe | Self::PossiblyUnsafe => Safety::Unsafe,
+            Self::CannotFence => Safety::CannotFence,
+            Self::Undecided | Self::NoFinding => Safety::Undecided,
+            Self::Safe => Safety::Safe,
         }
     }
+}
+
+/// Why a run without a grave finding cannot call an agent safe.
+enum SafetyGap {
+    /// The user has asked a smaller question, and the run has answered it.
+    Narrowed,
+    /// The draft has only this plug.
+    OnlyPlug(String),
+    /// The run has not answered its question, for this reason.
+    Open(&'static str),
 }
 
 /// The answer for one agent on one device.
@@ -88,6 +100,9 @@ pub struct SafetyVerdict {
     pub rating: SafetyRating,
     /// The reason, in one sentence.
     pub sentence: String,
+    /// What limits the answer, such as faults that were not tried. Each entry is one or two sentences.
+    #[serde(default)]
+    pub conditions: Vec<String>,
     /// The gravest harm of its findings.
     pub harm: Option<Harm>,
     /// The faults and shapes under which the device made the agent report a running node as off.
@@ -95,132 +110,196 @@ pub struct SafetyVerdict {
 }
 
 impl Report {
-    /// Returns the answer for each agent on each device, the worst first.
+    /// Returns the answer for each agent on each device, the worst first. Findings that the user has accepted count too.
     pub fn verdicts(&self) -> Vec<SafetyVerdict> {
+        self.verdicts_on(|finding| finding.excuse != Some(Excuse::LibraryBug))
+    }
+
+    /// Like [`Self::verdicts`], but counts only the findings that fail the run.
+    pub fn verdicts_on_failures(&self) -> Vec<SafetyVerdict> {
+        self.verdicts_on(|finding| finding.expected.is_none())
+    }
+
+    /// Returns the number of cases that the user of a narrowed run has chosen.
+    pub fn chosen_cases(&self) -> u64 {
+        chosen_cases(self.cells.iter())
+    }
+
+    fn verdicts_on(&self, counts: fn(&Finding) -> bool) -> Vec<SafetyVerdict> {
         let of_agents = self.cells.iter().filter(|cell| cell.agent != crate::model::suite::RECORDING);
         let pairs = BTreeSet::from_iter(of_agents.map(|cell| (cell.agent.as_str(), cell.device.as_str())));
 
         let mut verdicts =
-            Vec::from_iter(pairs.into_iter().map(|(agent, device)| self.verdict(agent, device)));
+            Vec::from_iter(pairs.into_iter().map(|(agent, device)| self.verdict(agent, device, counts)));
         verdicts.sort_by_key(|verdict| verdict.rating);
         verdicts
     }
 
-    fn verdict(&self, agent: &str, device: &str) -> SafetyVerdict {
+    fn verdict(&self, agent: &str, device: &str, counts: fn(&Finding) -> bool) -> SafetyVerdict {
         let cells =
             Vec::from_iter(self.cells.iter().filter(|cell| cell.agent == agent && cell.device == device));
         let coverage = self.coverage.iter().find(|it| it.agent == agent && it.device == device);
         let mut findings = Vec::from_iter(cells.iter().flat_map(|cell| &cell.findings));
-        findings.retain(|finding| finding.harm().is_some());
+        findings.retain(|finding| finding.harm().is_some() && counts(finding));
         findings.sort_by_cached_key(|finding| finding.rank());
-        let harm = findings.first().and_then(|finding| finding.harm());
+        let gravest = findings.first().copied();
+        let harm = gravest.and_then(Finding::harm);
 
-        let promise = coverage.and_then(|it| it.promise);
-        let (safety, mut sentence) = if harm == Some(Harm::Unsafe) {
-            (Safety::Unsafe, describe_unsafe(&findings))
+        let mut conditions = Vec::new();
+        let (rating, sentence) = if findings.iter().any(|finding| finding.is_unsafe_with_source()) {
+            (SafetyRating::Unsafe, describe_unsafe(&findings))
+        } else if harm == Some(Harm::Unsafe) {
+            conditions.push("This device is not known to do that.".to_owned());
+            (SafetyRating::PossiblyUnsafe, describe_unsafe(&findings))
         } else if let Some(finding) = findings.iter().find(|finding| finding.prevents_fencing()) {
-            (Safety::CannotFence, describe_failure(finding))
-        } else if let Some(plug) = coverage.and_then(only_tested_plug) {
-            (Safety::Undecided, describe_only_plug(plug))
-        } else if let Some(gap) = self.gap(&cells, coverage) {
-            (Safety::Undecided, format!("Nothing dangerous was found, but {gap}."))
-        } else if let Some(promise) = promise {
-            (Safety::Safe, describe_safe_command(findings.first().copied(), promise))
+            (SafetyRating::CannotFence, describe_failure(finding))
         } else {
-            (Safety::Safe, describe_safe(findings.first().copied(), coverage))
+            match self.gap(&cells, coverage, counts) {
+                Some(SafetyGap::Narrowed) => (SafetyRating::NoFinding, describe_narrowed(&cells, gravest)),
+                Some(SafetyGap::OnlyPlug(plug)) => {
+                    conditions.extend(SECOND_PLUG_ADVICE.map(str::to_owned));
+                    (SafetyRating::Undecided, describe_only_plug(&plug))
+                }
+                Some(SafetyGap::Open(gap)) => {
+                    (SafetyRating::Undecided, format!("Nothing dangerous was found, but {gap}."))
+                }
+                None => (SafetyRating::Safe, describe_safe(gravest, coverage)),
+            }
         };
 
-        if safety == Safety::Safe && promise.is_none() && coverage.is_some_and(|it| it.on_draft) {
-            sentence += " Only the power state was varied. Other values, such as the load in watts, stayed as they were recorded.";
-        }
-        if safety == Safety::Safe
-            && let Some((only, second)) =
-                coverage.and_then(|it| it.only_plug.as_ref().zip(it.second_plug.as_ref()))
-        {
-            sentence += &format!(
-                " Only plug {only} was recorded; for plug {second}, `off` sent a different command."
-            );
-        }
         let hardware = self.hardware(device).cloned();
-        sentence.extend(hardware.iter().filter(|_| safety == Safety::Safe).map(HardwareRun::describe_scope));
-        let left_out =
-            Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
-        if !left_out.is_empty() && promise.is_none() {
-            sentence += &format!(" The draft leaves out {}.", left_out.join(", "));
+        if rating == SafetyRating::Safe {
+            conditions.extend(coverage.into_iter().flat_map(conditions_of_safety));
+            conditions.extend(hardware.iter().map(HardwareRun::describe_scope));
         }
-        let faults = Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out_faults).map(String::as_str));
-        if !faults.is_empty() && matches!(safety, Safety::Safe | Safety::Undecided) {
-            sentence += &format!(
-                " The draft has only recorded answers, so these faults were not tried: {}.",
-                faults.join(", ")
-            );
+        if rating >= SafetyRating::Undecided {
+            conditions.extend(coverage.into_iter().flat_map(untried_parts));
         }
 
-        let deceived_by = coverage.map(|coverage| coverage.deceived_by.clone()).unwrap_or_default();
         SafetyVerdict {
             agent: agent.to_owned(),
             device: device.to_owned(),
             hardware,
-            safety,
-            rating: SafetyRating::new(safety, &findings),
+            safety: rating.safety(),
+            rating,
             sentence,
+            conditions,
             harm,
-            deceived_by,
+            deceived_by: coverage.map(|coverage| coverage.deceived_by.clone()).unwrap_or_default(),
         }
     }
 
-    fn is_unsafe_anywhere(&self, agent: &str) -> bool {
+    fn is_unsafe_anywhere(&self, agent: &str, counts: fn(&Finding) -> bool) -> bool {
         let cells = self.cells.iter().filter(|cell| cell.agent == agent);
-        cells.flat_map(|cell| &cell.findings).any(|finding| finding.harm() == Some(Harm::Unsafe))
+        cells.flat_map(|cell| &cell.findings).any(|finding| is_unsafe(finding) && counts(finding))
     }
 
     /// Returns why the run cannot call an agent safe.
-    fn gap(&self, cells: &[&ReportCell], coverage: Option<&CaseCoverage>) -> Option<&'static str> {
+    fn gap(
+        &self,
+        cells: &[&ReportCell],
+        coverage: Option<&CaseCoverage>,
+        counts: fn(&Finding) -> bool,
+    ) -> Option<SafetyGap> {
         let cell_of = |property: Property| cells.iter().find(|cell| cell.check == property.name());
         // A user's own command may be one that switches on.
         let is_command = coverage.is_some_and(|it| it.promise.is_some());
         let has_fenced = cell_of(if is_command { Property::EveryAction } else { Property::NoFalseOff })
-            .is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
+            .is_some_and(|cell| cell.is_observed());
         let hardware = cells.first().and_then(|cell| self.hardware(&cell.device));
-        let lacks_search = !self.is_interrupted() && cells.iter().all(|cell| cell.suite != Suite::Properties);
+        let is_complete = self.fixed_set && coverage.is_some_and(CaseCoverage::is_complete);
+        let is_whole = match hardware {
+            Some(run) => !run.narrowed,
+            None => is_complete && coverage.is_some_and(|it| !it.narrowed),
+        } && cell_of(Property::SameBehaviour).is_none();
+        let only_plug = coverage.filter(|it| it.second_plug.is_none()).and_then(|it| it.only_plug.clone());
 
-        if let Some(gap) = hardware.and_then(HardwareRun::gap) {
-            Some(gap)
-        } else if cell_of(Property::SameBehaviour).is_some() {
-            Some("the run has judged only the differences from the earlier version")
-        } else if hardware.is_none() && (lacks_search || coverage.is_some_and(|it| it.narrowed)) {
-            Some("the options of this run selected only some of the cases")
-        } else if hardware.is_none() && !(self.fixed_set && coverage.is_some_and(CaseCoverage::is_complete)) {
-            Some("the run ended before all cases were judged")
-        } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
-            Some("some cases were run only on other devices, and it is unsafe on one of those")
-        } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
-            Some("only one plug could be tested")
-        } else if !has_fenced && is_command {
-            Some("no case has shown that the command works")
-        } else if !has_fenced {
-            Some("no case has shown that the agent fences")
+        let reason = if hardware.is_some_and(|run| run.judged < run.planned) {
+            "not all cases of the plan were judged"
+        } else if !is_complete && (self.is_interrupted() || self.has_ended_early()) {
+            "the run ended before all cases were judged"
+        } else if is_whole && let Some(plug) = only_plug {
+            return Some(SafetyGap::OnlyPlug(plug));
+        } else if is_whole
+            && coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent, counts))
+        {
+            "some cases were run only on other devices, and it is unsafe on one of those"
+        } else if is_whole && !has_fenced && is_command {
+            "no case has shown that the command works"
+        } else if is_whole && !has_fenced {
+            "no case has shown that the agent fences"
         } else if !self.troubles.is_empty() || !self.not_observed.is_empty() {
-            Some("not everything could be tested")
+            "not everything could be tested"
+        } else if !self.cells.iter().any(ReportCell::is_observed) {
+            "no case could be judged"
         } else {
-            None
-        }
+            // Whatever else cuts a run short is a limit that the user has set, such as --cases or --suite.
+            return (!is_whole).then_some(SafetyGap::Narrowed);
+        };
+        Some(SafetyGap::Open(reason))
     }
 }
 
-/// Returns the plug of a draft if nothing shows what the agent does for any other, although the whole set was played.
-fn only_tested_plug(coverage: &CaseCoverage) -> Option<&str> {
-    let is_whole_run = coverage.is_complete() && !coverage.narrowed && coverage.spared == 0;
-    coverage.only_plug.as_deref().filter(|_| is_whole_run && coverage.second_plug.is_none())
-}
+const SECOND_PLUG_ADVICE: [&str; 2] = [
+    "To test a second plug, record again with `fencelab new --force` and two spare plugs, and without --host-network.",
+    "If you have already done that, fencelab cannot find the plug in the agent's requests. Then switch a second plug by \
+     hand, and use --plug to test only the recorded one.",
+];
 
 fn describe_only_plug(plug: &str) -> String {
     format!(
-        "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given. \
-         Nothing dangerous was found for plug {plug}. To test a second plug, record again with `fencelab new --force` and two spare \
-         plugs, and without --host-network. If you have already done that, fencelab cannot find the plug in the agent's requests, so \
-         switch a second plug by hand and check that the right machine goes off."
+        "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given."
     )
+}
+
+fn describe_narrowed(cells: &[&ReportCell], gravest: Option<&Finding>) -> String {
+    let what = if gravest.is_some() { "No unsafe finding" } else { "No finding" };
+    match chosen_cases(cells.iter().copied()) {
+        1 => format!("{what} in the case that you chose."),
+        cases => format!("{what} in the {cases} cases that you chose."),
+    }
+}
+
+/// Returns the number of cases of the search, which is what `--cases` limits, or else that of the other suites.
+fn chosen_cases<'a>(cells: impl Iterator<Item = &'a ReportCell> + Clone) -> u64 {
+    match cells.clone().filter(|cell| cell.suite == Suite::Properties).map(|cell| cell.cases).sum() {
+        0 => cells.map(|cell| cell.cases).sum(),
+        searched => searched,
+    }
+}
+
+/// Returns what a safe verdict on a draft takes for granted.
+fn conditions_of_safety(coverage: &CaseCoverage) -> Vec<String> {
+    let mut conditions = Vec::new();
+    if coverage.on_draft && coverage.promise.is_none() {
+        if coverage.witnessed_plug.is_none() {
+            conditions.push("Nobody has confirmed that the intended machine lost power.".to_owned());
+        }
+        conditions.push(
+            "Only the power state was varied. Other values, such as the load in watts, stayed as they were recorded."
+                .to_owned(),
+        );
+    }
+    if let Some((only, second)) = coverage.only_plug.as_ref().zip(coverage.second_plug.as_ref()) {
+        conditions.push(format!(
+            "Only plug {only} was recorded; for plug {second}, `off` sent a different command."
+        ));
+    }
+    conditions
+}
+
+/// Returns the kinds of cases and the faults that a draft cannot have.
+fn untried_parts(coverage: &CaseCoverage) -> Vec<String> {
+    let mut parts = Vec::new();
+    if !coverage.left_out.is_empty() && coverage.promise.is_none() {
+        let left_out = Vec::from_iter(coverage.left_out.iter().map(|part| part.describe()));
+        parts.push(format!("The draft leaves out {}.", left_out.join(", ")));
+    }
+    if !coverage.left_out_faults.is_empty() {
+        let faults = Vec::from_iter(coverage.left_out_faults.iter().map(String::as_str)).join(", ");
+        parts.push(format!("The draft has only recorded answers, so these faults were not tried: {faults}."));
+    }
+    parts
 }
 
 fn describe_failure(finding: &Finding) -> String {
@@ -250,7 +329,7 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
     let with_source = findings.iter().find(|finding| finding.has_source());
     let Some(gravest) = with_source.or(findings.first()) else { return String::new() };
     let what = describe_symptom(gravest);
-    if gravest.triggers.is_empty() {
+    if gravest.triggers.is_empty() && !gravest.has_wrong_system() {
         return format!("It {what}, even on a healthy device.");
     }
 
@@ -274,8 +353,7 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
     }
 
     let example = if has_more { ", for example" } else { "" };
-    let doubt = if gravest.has_source() { "" } else { " This device is not known to do that." };
-    format!("It {what}{example} {}.{doubt}", conditions.join(", or "))
+    format!("It {what}{example} {}.", conditions.join(", or "))
 }
 
 fn describe_safe_command(gravest: Option<&Finding>, promise: CommandPromise) -> String {
@@ -294,9 +372,13 @@ fn describe_safe_command(gravest: Option<&Finding>, promise: CommandPromise) -> 
 }
 
 fn describe_safe(gravest: Option<&Finding>, coverage: Option<&CaseCoverage>) -> String {
+    if let Some(promise) = coverage.and_then(|it| it.promise) {
+        return describe_safe_command(gravest, promise);
+    }
+
     // A draft takes the agent's own word for which plug it has switched.
     let lacks_witness = coverage.is_some_and(|it| it.on_draft && it.witnessed_plug.is_none());
-    let sentence = match gravest {
+    match gravest {
         Some(finding) if finding.harm() == Some(Harm::Unreliable) => {
             format!("It fences safely, but not reliably: {}.", finding.title())
         }
@@ -306,17 +388,13 @@ fn describe_safe(gravest: Option<&Finding>, coverage: Option<&CaseCoverage>) -> 
         }
         _ => "It fences safely: it switches the right node, and reports off only when the device does."
             .to_owned(),
-    };
-    if lacks_witness {
-        sentence + " Nobody has confirmed that the intended machine lost power."
-    } else {
-        sentence
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::cell::Verdict;
     use crate::model::condition::Condition;
     use crate::model::harm::Symptom;
     use crate::model::source_report::ConditionBasis;
@@ -347,7 +425,10 @@ mod tests {
         ] {
             let verdict = verdict_on(&[false_off("empty", basis)]);
             assert_eq!((verdict.safety, verdict.rating), (Safety::Unsafe, rating), "{basis:?}");
-            assert_eq!(verdict.sentence.contains("not known"), rating == SafetyRating::PossiblyUnsafe);
+            assert_eq!(
+                verdict.conditions.concat().contains("not known"),
+                rating == SafetyRating::PossiblyUnsafe
+            );
         }
     }
 
@@ -361,6 +442,17 @@ mod tests {
         let sentence = verdict_on(&[false_off("empty", ConditionBasis::Possible), documented]).sentence;
 
         assert!(sentence.contains("\"busy\"") && !sentence.contains("empty"), "{sentence}");
+    }
+
+    #[test]
+    fn a_bug_of_the_library_is_not_held_against_the_agent() {
+        let mut finding = false_off("empty", ConditionBasis::Documented);
+
+        finding.set_excuse(Excuse::LibraryBug, None);
+        assert_eq!(verdict_on(std::slice::from_ref(&finding)).harm, None);
+
+        finding.set_excuse(Excuse::Listed, None);
+        assert_eq!(verdict_on(&[finding]).rating, SafetyRating::Unsafe);
     }
 
     #[test]

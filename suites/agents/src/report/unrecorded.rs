@@ -243,7 +243,7 @@ fn advice_for_new(spec: &DeviceSpec, case: &UnjudgedCase) -> Option<&'static str
         return None;
     }
 
-    // It tries a missing plug and a wrong login only with `status`.
+    // It tries a wrong login only with `status`.
     let mut actions = spec.provenance.draft.as_ref()?.actions.iter();
     let has_status = actions.any(|(action, _)| action == Action::Status.name());
     Some(match case.invention {
@@ -251,12 +251,10 @@ fn advice_for_new(spec: &DeviceSpec, case: &UnjudgedCase) -> Option<&'static str
             "If the request cannot switch a plug that is in use, record it: repeat `fencelab new` with --force"
         }
         Invention::UnknownPlug => "If the device has this plug, add it to the plugs in device.toml",
-        Invention::MissingPlug if has_status => {
-            "To record that answer, repeat `fencelab new` with --force and --missing-plug"
-        }
         Invention::RefusedLogin if has_status => {
             "To record that answer, repeat `fencelab new` with --wrong-login"
         }
+        // Recording again would switch the hardware, for a plug that only the search has asked for.
         Invention::MissingPlug | Invention::RefusedLogin => "Describe that answer in device.toml",
         _ => return None,
     })

@@ -31,6 +31,7 @@ use crate::model::suite::{CREDENTIALS, Suite};
 use crate::model::time_limits::TimeLimits;
 use crate::model::unrecorded::UnjudgedCase;
 use crate::model::verdict::{Breach, BreachClass, CheckResult};
+use crate::runner::missing_plug::{self, MissingPlugResult};
 use crate::runner::plug_trial::{self, TrialResult};
 use crate::search::diagnosis::{self, FailingRun};
 use crate::search::evidence::{BreachRate, FindingFacts};
@@ -194,6 +195,7 @@ pub(crate) fn run(
             }
         } else {
             results.add_plug_trial(plan, pair, processes);
+            results.add_missing_plug(plan, pair, processes);
             results.explain(&pair.extent, plan.stop.is_requested());
         }
         cells.extend(results.cells);
@@ -440,22 +442,40 @@ impl ConformanceResults {
     /// Compares the calls for two plugs, unless a case has shown a wrong plug already.
     fn add_plug_trial(&mut self, plan: &Plan, pair: &TestPair, processes: Option<&ProcessEnvironment>) {
         let check = Property::RightPlug.name();
-        let Some(cell) = self.cells.iter_mut().find(|cell| cell.check == check) else { return };
+        let Some(cell) = self.cells.iter().find(|cell| cell.check == check) else { return };
         if plan.stop.is_requested() || cell.findings.iter().any(|it| it.class == BreachClass::WrongPlug) {
             return;
         }
 
-        let mut breaches = BrokenChecks::new();
         match plug_trial::run(plan, pair, processes) {
-            None => return,
-            Some(TrialResult::Follows(plug)) => self.coverage.second_plug = Some(plug),
-            Some(TrialResult::Broken(finding)) => {
-                cell.record(&CheckResult::broken(Property::RightPlug, finding.class, &finding.evidence));
-                breaches.insert((check.to_owned(), finding.class));
-                cell.findings.push(*finding);
+            None => {}
+            Some(TrialResult::Follows(plug)) => {
+                self.coverage.second_plug = Some(plug);
+                self.coverage.record(plug_trial::case_key(), BrokenChecks::new());
             }
+            Some(TrialResult::Broken(finding)) => self.add_plug_finding(plug_trial::case_key(), *finding),
         }
-        self.coverage.record(plug_trial::case_key(), breaches);
+    }
+
+    /// Asks for a plug that does not exist, if only a recording has the device's answer to that.
+    fn add_missing_plug(&mut self, plan: &Plan, pair: &TestPair, processes: Option<&ProcessEnvironment>) {
+        if plan.stop.is_requested() {
+            return;
+        }
+
+        let key = missing_plug::case_key();
+        match missing_plug::run(plan, pair, processes) {
+            None => {}
+            Some(MissingPlugResult::Passed) => self.coverage.record(key, BrokenChecks::new()),
+            Some(MissingPlugResult::FalseOff(finding)) => self.add_plug_finding(key, *finding),
+        }
+    }
+
+    fn add_plug_finding(&mut self, key: CaseKey, finding: Finding) {
+        let Some(cell) = self.cells.iter_mut().find(|cell| cell.check == finding.check) else { return };
+        cell.record(&CheckResult::broken(Property::RightPlug, finding.class, &finding.evidence));
+        self.coverage.record(key, [(finding.check.clone(), finding.class)].into());
+        cell.findings.push(finding);
     }
 
     /// Gives each check that was not observed its reason.

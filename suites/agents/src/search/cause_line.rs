@@ -58,7 +58,7 @@ pub(super) fn find(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<S
         }
         symptom if symptom.is_about_result() && failing.is_cheap() && failing.played.earlier.is_none() => {
             // The lines that read the state of the wrong thing are innocent.
-            if run_with_named_target(failing, triggers).is_some() {
+            if run_with_named_target(failing).is_some() {
                 return None;
             }
             line_of_false_status(failing, triggers)
@@ -82,7 +82,7 @@ pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition
         return None;
     }
 
-    if let Some(passing) = run_with_named_target(failing, triggers) {
+    if let Some(passing) = run_with_named_target(failing) {
         return skipped_function(sources, failing.run.trace()?, passing.trace()?);
     }
     if let Some(function) = with_false_status(failing, &|status| diverging_function(status, triggers)) {
@@ -95,9 +95,27 @@ pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition
     sources.statement(*point)?.function.clone()
 }
 
+/// Returns whether the device has answered a question about a plug of the case, with or without a state.
+fn has_asked_about_plug(failing: &FailingRun<'_>) -> bool {
+    failing.run.claims.iter().any(|claim| failing.case.plugs().any(|plug| *plug == claim.plug))
+}
+
+/// Returns whether the agent has read the state of something else than its plug.
+fn has_read_other_target(failing: &FailingRun<'_>, triggers: &[Condition]) -> bool {
+    let run = failing.run;
+    if has_asked_about_plug(failing) || triggers.iter().any(Condition::withholds_answer) {
+        return false;
+    }
+
+    // An answer about a system that is no plug, such as a hypervisor, leaves no claim.
+    let got_only_answers = !run.requests.is_empty() && !run.requests.iter().any(|it| it.outcome.is_error());
+    let is_healthy = triggers.iter().all(Condition::is_ordinary_call);
+    run.claims.iter().any(|claim| claim.power.is_some()) || is_healthy && got_only_answers
+}
+
 /// For an agent that never asked about its plug, returns a run that passes because an option says what to ask about.
-fn run_with_named_target(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<AgentRun> {
-    if !failing.run.claims.is_empty() || !triggers.iter().any(Condition::is_firmware) {
+fn run_with_named_target(failing: &FailingRun<'_>) -> Option<AgentRun> {
+    if has_asked_about_plug(failing) {
         return None;
     }
 
@@ -184,6 +202,10 @@ impl Experiment<'_> {
     /// that returns it is innocent. The same holds if an answer has the right state among others.
     fn may_have_misread_state(&self) -> bool {
         let FailingRun { case, run, .. } = *self.failing;
+        if has_read_other_target(self.failing, self.triggers) {
+            return false;
+        }
+
         let got_no_state = !run.requests.is_empty() && run.claims.iter().all(|claim| claim.power.is_none());
         if self.triggers.is_empty() || got_no_state {
             return true;
@@ -192,7 +214,7 @@ impl Experiment<'_> {
             return false;
         }
 
-        let has_asked = run.claims.iter().any(|claim| claim.plug == case.plug);
+        let has_asked = has_asked_about_plug(self.failing);
         self.triggers.iter().any(|it| it.withholds_answer() || it.is_firmware() && has_asked)
     }
 

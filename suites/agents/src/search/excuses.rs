@@ -4,7 +4,6 @@ use crate::exec::discovery::AgentUnderTest;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::excuse::Excuse;
 use crate::model::finding::Finding;
-use crate::model::harm::Harm;
 use crate::search::plan::Plan;
 
 /// Marks a finding as known and as excused, as far as the plan allows.
@@ -22,15 +21,14 @@ pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding
         return;
     }
 
-    // An agent that is unsafe in its everyday use must not pass because others know that.
-    let may_be_known = !(finding.harm() == Some(Harm::Unsafe) && finding.needs_nothing_unusual());
     if let Some(reason) = listed {
         finding.set_excuse(Excuse::Listed, Some(reason));
-    } else if may_be_known && library_bug.is_some() && list.has_released_agents() {
+    } else if library_bug.is_some() && list.has_released_agents() {
         finding.set_excuse(Excuse::LibraryBug, library_bug);
     } else if list.tolerates(finding.harm()) {
         finding.set_excuse(Excuse::MilderHarm, None);
-    } else if may_be_known && known_bug.is_some() && list.failing_harm().is_none() {
+    } else if known_bug.is_some() && !finding.is_grave() && list.failing_harm().is_none() {
+        // An agent that is unsafe or cannot fence must not pass because others know that.
         finding.set_excuse(Excuse::KnownBug, known_bug);
     } else if is_failure_in_wanted_state(subject, finding) && list.failing_harm().is_none() {
         finding.set_excuse(Excuse::NotPromised, None);

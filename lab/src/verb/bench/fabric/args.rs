@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use fencelab_fabric::load::OfferedLoad;
 use fencelab_fabric::transport::WaitMode;
 
+use crate::report::publish::ReportOptions;
 use crate::terminal::ColorChoice;
 use crate::verb::bench::hosts::HostArgs;
 use crate::verb::bench::node::parse_address;
@@ -56,7 +57,7 @@ pub(crate) struct FabricArgs {
     /// Measure nothing: only list the networks, the comparisons of RDMA with IP, and the settings of the hosts that would spoil the result.
     ///
     /// The check also sends one RC message over each network with RDMA, and shows the device, port, partition and GID of each host.
-    #[arg(long, conflicts_with_all = ["namespaces", "json", "html", "baseline", "history"])]
+    #[arg(long, conflicts_with_all = ["namespaces", "json", "junit", "markdown", "html", "baseline", "history"])]
     pub(super) check: bool,
     /// Only search for the lowest token timeout that is stable in three runs, using the first mode in --waiting.
     ///
@@ -138,18 +139,11 @@ pub(crate) struct FabricArgs {
     /// Measure nothing: show this JSON report, or compare it with --baseline.
     #[arg(long, visible_alias = "from-report", value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
     pub(super) report: Option<PathBuf>,
-    /// Write the comparison with the baseline to this file as JUnit XML.
-    #[arg(long, value_name = "FILE", requires = "baseline")]
-    pub(super) junit: Option<PathBuf>,
     /// Write the key figures to this file for github-action-benchmark (customSmallerIsBetter).
     #[arg(long, value_name = "FILE")]
     pub(super) history: Option<PathBuf>,
-    /// Write the results to this file as JSON (docs/fabric/README.md).
-    #[arg(long, value_name = "FILE")]
-    pub(super) json: Option<PathBuf>,
-    /// Write the results to this file as a page with charts.
-    #[arg(long, value_name = "FILE")]
-    pub(super) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) reports: ReportOptions,
     /// When to use colours.
     #[arg(long, value_enum, default_value_t)]
     pub(super) color: ColorChoice,
@@ -166,12 +160,8 @@ pub(crate) struct ReplayLoadArgs {
     /// on this machine.
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, requires = "transport", help_heading = "A cluster's load")]
     pub(super) node: Vec<SocketAddr>,
-    /// Write the results to this file as JSON.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) json: Option<PathBuf>,
-    /// Write the results to this file as a web page.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) reports: ReportOptions,
 }
 
 /// How messages are awaited.

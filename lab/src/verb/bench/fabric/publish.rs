@@ -8,15 +8,15 @@ use fencelab_fabric::judge::{BaselineComparison, FabricChange};
 use super::args::FabricArgs;
 use crate::exit::{ExitKind, VerbError};
 use crate::output;
+use crate::report::fabric::FabricResult;
+use crate::report::publish::ReportOptions;
 use crate::report::{fabric as render, history};
-use crate::terminal::{self, TermPainter};
+use crate::terminal::TermPainter;
 use crate::verb::bench::baseline::FabricBaseline;
 
 /// The report files that a benchmark writes besides standard output.
 pub(super) struct ReportFiles {
-    json: Option<PathBuf>,
-    html: Option<PathBuf>,
-    junit: Option<PathBuf>,
+    reports: ReportOptions,
     history: Option<PathBuf>,
     started: String,
 }
@@ -24,18 +24,11 @@ pub(super) struct ReportFiles {
 impl ReportFiles {
     /// Checks now that the files can be written, so that a long benchmark does not fail at its end.
     pub(super) fn from_args(args: &FabricArgs) -> Result<Self, VerbError> {
-        for path in [&args.json, &args.html, &args.junit, &args.history].into_iter().flatten() {
-            output::check_writable(path, true)?;
-        }
+        args.reports.check()?;
+        args.history.as_deref().map_or(Ok(()), output::check_report_file)?;
         let now = jiff::Timestamp::now();
         let started = jiff::Timestamp::from_second(now.as_second()).unwrap_or(now).to_string();
-        Ok(Self {
-            json: args.json.clone(),
-            html: args.html.clone(),
-            junit: args.junit.clone(),
-            history: args.history.clone(),
-            started,
-        })
+        Ok(Self { reports: args.reports.clone(), history: args.history.clone(), started })
     }
 
     /// Adds the start time and the command line to a new report, and writes every file that can be written.
@@ -45,24 +38,19 @@ impl ReportFiles {
         comparison: Option<&BaselineComparison>,
         exit: ExitKind,
     ) -> Result<(), VerbError> {
+        self.stamp(report);
+        let written = self.reports.write_files(&FabricResult { report, comparison, exit });
+        output::last_failure([written, self.write_history(report)])
+    }
+
+    fn stamp(&self, report: &mut FabricReport) {
         if report.started.is_empty() {
             (report.started, report.command) = (self.started.clone(), command());
         }
+    }
 
-        let mut results = Vec::new();
-        if let Some(path) = &self.json {
-            results.push(output::to_file(path, render::json(report, comparison, exit)?.as_bytes()));
-        }
-        if let Some(path) = &self.html {
-            results.push(output::to_file(path, render::page(report, comparison).as_bytes()));
-        }
-        if let (Some(path), Some(comparison)) = (&self.junit, comparison) {
-            results.push(output::to_file(path, render::junit(comparison)?.as_bytes()));
-        }
-        if let Some(path) = &self.history {
-            results.push(history::write(path, &render::history(report)));
-        }
-        results.into_iter().collect()
+    fn write_history(&self, report: &FabricReport) -> Result<(), VerbError> {
+        self.history.as_ref().map_or(Ok(()), |path| history::write(path, &render::history(report)))
     }
 }
 
@@ -81,19 +69,16 @@ pub(super) fn publish(
     }
     let comparison = baseline.report.map(|before| BaselineComparison::new(&before, report, args.strict));
 
-    let pen = TermPainter::stdout(args.color);
-    let printed =
-        output::to_stdout(render::terminal(report, comparison.as_ref(), pen, terminal::width()).as_bytes());
     let result = judge(report, comparison.as_ref(), has_tools).map(|exit| match exit {
         ExitKind::Findings => exit,
         _ => gap.unwrap_or(exit),
     });
-    files.write(
-        report,
-        comparison.as_ref(),
-        result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit),
-    )?;
-    printed.and(result)
+    let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
+
+    files.stamp(report);
+    let shown = FabricResult { report, comparison: comparison.as_ref(), exit };
+    let published = files.reports.publish(&shown, TermPainter::stdout(args.color)).map(drop);
+    output::last_failure([published, files.write_history(report)]).and(result)
 }
 
 /// Returns the exit code of the comparison with the baseline.

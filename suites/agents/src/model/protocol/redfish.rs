@@ -6,11 +6,9 @@ use std::sync::Arc;
 use fencelab_devices::{DeviceSpec, RedfishFace};
 
 use super::{AgentOptions, BoxedProtocol, DeviceProtocol, OptionVariant, keep_listed, keep_supported};
+use crate::model::finding::SYSTEM_OPTION;
 use crate::model::metadata::AgentMetadata;
 use crate::model::time_limits::ExchangeCounts;
-
-/// The option that names a system by its address.
-const SYSTEM: &str = "systems_uri";
 
 /// The protocol of a Redfish service.
 #[derive(Debug)]
@@ -41,7 +39,7 @@ impl DeviceProtocol for RedfishProtocol {
         if !self.needs_choice
             && let Some(uri) = self.systems.values().next()
         {
-            variants.push(vec![(SYSTEM, Some(uri.clone()))]);
+            variants.push(vec![(SYSTEM_OPTION, Some(uri.clone()))]);
         }
         keep_supported(metadata, variants)
     }
@@ -52,7 +50,7 @@ impl DeviceProtocol for RedfishProtocol {
     }
 
     fn precautions(&self, plug: &str) -> AgentOptions {
-        self.systems.get(plug).map(|uri| (SYSTEM.to_owned(), uri.clone())).into_iter().collect()
+        self.systems.get(plug).map(|uri| (SYSTEM_OPTION.to_owned(), uri.clone())).into_iter().collect()
     }
 
     fn controller_option(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
@@ -61,6 +59,6 @@ impl DeviceProtocol for RedfishProtocol {
             return None;
         }
         let nowhere = || "/redfish/v1/Systems/none".to_owned();
-        Some((&[SYSTEM], self.systems.get(plug).cloned().unwrap_or_else(nowhere)))
+        Some((&[SYSTEM_OPTION], self.systems.get(plug).cloned().unwrap_or_else(nowhere)))
     }
 }

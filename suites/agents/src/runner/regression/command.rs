@@ -96,7 +96,7 @@ fn run_and_judge(
     let plug = if is_recorded_client { PlugVerdict::new(recorded, case, &run) } else { PlugVerdict::NoLie };
 
     let mut verdict = ActionVerdict::on_replay(recorded, &run, &plug).for_command(recorded, &run);
-    if runner.client.settings().requires_evidence {
+    if is_recorded_client {
         verdict = verdict.require_evidence(&run);
     }
     verdict = verdict.with_other_hosts(output.other_hosts.as_deref().unwrap_or_default());
