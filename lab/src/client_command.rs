@@ -6,7 +6,7 @@ use std::process::{Command, ExitStatus};
 
 use anyhow::{Context, anyhow};
 use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
-use fencelab_exec::sandbox::ClientSandbox;
+use fencelab_exec::sandbox::Sandbox;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
@@ -17,7 +17,7 @@ use crate::{credentials, network, scratch};
 /// its stand-ins. Unless the sandbox is sealed, the caller must also [hide the settings of ssh](hide_ssh_settings).
 pub(crate) fn prepare(
     words: &[String],
-    sandbox: Option<&ClientSandbox>,
+    sandbox: Option<&Sandbox>,
     server: Option<SocketAddr>,
     tools: Option<&Path>,
 ) -> Result<Command, VerbError> {
@@ -25,7 +25,7 @@ pub(crate) fn prepare(
         return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
     };
     let mut command = match sandbox {
-        Some(sandbox) => sandbox.command(Path::new(program)),
+        Some(sandbox) => sandbox.command(program),
         None => Command::new(program),
     };
     command.args(args).envs(tools.map(|folder| ("PATH", stand_ins::search_path(folder))));

@@ -72,6 +72,7 @@ fn main() -> ExitCode {
     if let Some(exit) = ssh_wrapper::run_if_asked() {
         return exit;
     }
+    fencelab_exec::sandbox::prepare_temporary_folder_with(scratch::prepare_for_sandboxes);
     let (cli, matches) = help::parse(&kept_inputs::command_line());
     let flight_recorder = logging::start(&cli.verb);
     match kept_inputs::check_reports(&matches).and_then(|()| cli::run(cli.verb)) {

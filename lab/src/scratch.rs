@@ -22,21 +22,23 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 /// A guard for the temporary folder of a run. While it exists, all temporary files of this program and the
 /// folders of all agents are in there.
 pub(crate) struct ScratchFolder {
-    owner: Option<ProcessGroup>,
     orphans: Option<OrphanGuard>,
 }
+
+/// The process that owns the temporary folder.
+static OWNER: Mutex<Option<ProcessGroup>> = Mutex::new(None);
 
 impl ScratchFolder {
     /// Starts the owner. A run also works without one, but then leaves its agents behind if it is killed.
     pub(crate) fn start() -> Self {
         let warn = |error: &io::Error| tracing::warn!(%error, "this run may leave agent processes running");
-        let owner = start_owner(&programs::temp_dir()).inspect_err(warn).ok();
-        Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
+        let _ = ensure_owner(&programs::temp_dir()).inspect_err(warn);
+        Self { orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
     }
 
     /// Has the owner kill the processes of a command, wherever they work, when this program ends.
     pub(crate) fn mark(&self, command: &mut Command) {
-        if self.owner.is_some() {
+        if lock(&OWNER).is_some() {
             command.env(leftovers::VARIABLE, tempfile::env::temp_dir());
         }
     }
@@ -59,11 +61,21 @@ impl ScratchFolder {
 impl Drop for ScratchFolder {
     fn drop(&mut self) {
         drop(self.orphans.take());
-        if let Some(owner) = &mut self.owner {
-            drop(owner.take_stdin());
-            let _ = owner.wait();
-        }
+        end_owner();
     }
+}
+
+/// Removes the temporary folder, if there is one, and waits for that.
+fn end_owner() {
+    if let Some(mut owner) = lock(&OWNER).take() {
+        drop(owner.take_stdin());
+        let _ = owner.wait();
+    }
+}
+
+/// Makes sure that the files of sandboxes are removed. On a full disk, a sandbox finds another place by itself.
+pub(crate) fn prepare_for_sandboxes() {
+    let _ = ensure_owner(&programs::temp_dir());
 }
 
 /// Makes a private folder that is removed when this program ends, however it ends.
@@ -78,12 +90,16 @@ pub(crate) fn program_folder_until_exit() -> io::Result<PathBuf> {
 
 /// Makes a folder in that of the owner, which is started in `parent` if there is none yet.
 fn owned_folder(parent: &Path) -> io::Result<PathBuf> {
-    static OWNER: Mutex<Option<ProcessGroup>> = Mutex::new(None);
+    ensure_owner(parent)?;
+    Ok(tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir()?.keep())
+}
+
+fn ensure_owner(parent: &Path) -> io::Result<()> {
     let mut owner = lock(&OWNER);
     if owner.is_none() {
         *owner = Some(start_owner(parent)?);
     }
-    Ok(tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir()?.keep())
+    Ok(())
 }
 
 /// Starts the owner process, and makes its folder the place for all further temporary files of this program.

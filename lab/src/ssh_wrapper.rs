@@ -21,10 +21,12 @@ use nix::unistd::{User, geteuid};
 
 use crate::scratch;
 
-/// The hidden verb that starts ssh. The folder, the real ssh, the port and the arguments of ssh follow.
+/// The hidden verb that starts ssh. The folder, the real ssh and the arguments of ssh follow.
 const VERB: &str = "run-ssh";
-/// The word in place of the port if ssh can reach nothing but fencelab.
-const ANY_PORT: &str = "any";
+/// The file in the folder with the device's port and then its names, one a line. It exists only if ssh can also reach other
+/// hosts, whose connections must stay as they are.
+const TARGET: &str = "target";
+const KNOWN_HOSTS: &str = "known_hosts";
 /// The file in the folder that lists the files of the client's keys, for the recorder.
 const KEY_LIST: &str = "keys";
 
@@ -40,11 +42,14 @@ const OPTIONS: [&str; 5] = [
 const VALUE_OPTIONS: &str = "BbcDEeFIiJLlmOoPpQRSWw";
 
 /// The folder of the wrappers for one command.
-pub(crate) struct SshWrapper(PathBuf);
+pub(crate) struct SshWrapper {
+    folder: PathBuf,
+    has_host_network: bool,
+}
 
 impl SshWrapper {
-    pub(crate) fn new() -> io::Result<Self> {
-        scratch::program_folder_until_exit().map(Self)
+    pub(crate) fn new(has_host_network: bool) -> io::Result<Self> {
+        Ok(Self { folder: scratch::program_folder_until_exit()?, has_host_network })
     }
 
     /// Starts the list of the files that may hold the client's key, and returns its path. ssh adds those that it uses.
@@ -52,31 +57,34 @@ impl SshWrapper {
         let usual = homes().into_iter().flat_map(|home| fs::read_dir(home.join(".ssh"))).flatten().flatten();
         let usual = usual.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"id_"));
         let lines = named.chain(usual.map(|entry| entry.path())).map(|path| format!("{}\n", path.display()));
-        fs::write(self.0.join(KEY_LIST), String::from_iter(lines))?;
-        Ok(self.0.join(KEY_LIST))
+        fs::write(self.folder.join(KEY_LIST), String::from_iter(lines))?;
+        Ok(self.folder.join(KEY_LIST))
     }
 
     /// Returns the replacements for a sandbox: a wrapper for each installed ssh, and for other clients a `known_hosts`
     /// that has our keys for the device.
-    pub(crate) fn replacements(
-        &self,
-        name: Option<&str>,
-        address: SocketAddr,
-    ) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+    pub(crate) fn replacements(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
         let mut replacements = Vec::new();
         for (number, installed) in
             BTreeSet::from_iter(installed().flat_map(fs::canonicalize)).into_iter().enumerate()
         {
-            let (name, real) = (format!("ssh-{number}"), self.0.join(format!("real-{number}")));
+            let (name, real) = (format!("ssh-{number}"), self.folder.join(format!("real-{number}")));
             fs::write(&real, "")?;
-            self.write_script(&self.0, &name, &real, ANY_PORT)?;
-            replacements.extend([(installed.clone(), real), (self.0.join(name), installed)]);
+            stand_in::write_script(
+                &self.folder,
+                &name,
+                &[VERB, &self.folder.to_string_lossy(), &real.to_string_lossy()],
+            )?;
+            replacements.extend([(installed.clone(), real), (self.folder.join(name), installed)]);
         }
 
+        if self.has_host_network {
+            return Ok(replacements);
+        }
         replacements.extend(self.replace_keygen()?);
 
-        let known_hosts = self.0.join("known_hosts");
-        fs::write(&known_hosts, own_host_keys(name, address)?)?;
+        let known_hosts = self.folder.join(KNOWN_HOSTS);
+        fs::write(&known_hosts, "")?;
         let places = homes().into_iter().flat_map(|home| home.join(".ssh/known_hosts").canonicalize());
         replacements.extend(places.filter(|place| place.is_file()).map(|place| (known_hosts.clone(), place)));
         Ok(replacements)
@@ -88,7 +96,7 @@ impl SshWrapper {
         let Some(installed) = find_program("ssh-keygen").and_then(|path| path.canonicalize().ok()) else {
             return Ok(Vec::new());
         };
-        let (wrapper, real) = (self.0.join("keygen"), self.0.join("real-keygen"));
+        let (wrapper, real) = (self.folder.join("keygen"), self.folder.join("real-keygen"));
         let quoted = shell_quote(&real.to_string_lossy());
         fs::write(&real, "")?;
         fs::write(
@@ -101,23 +109,13 @@ impl SshWrapper {
         Ok(vec![(installed.clone(), real), (wrapper, installed)])
     }
 
-    /// Puts a wrapper first on the `PATH` of a command that has no sandbox. Such a command may also log in to other
-    /// hosts, so the wrapper changes only a connection to `port`.
-    pub(crate) fn put_on_path(&self, command: &mut Command, port: u16) -> io::Result<()> {
-        let Some(real) = installed().next() else { return Ok(()) };
-        let folder = self.0.join("bin");
-        fs::create_dir(&folder)?;
-        self.write_script(&folder, "ssh", &std::path::absolute(real)?, &port.to_string())?;
-        command.env("PATH", crate::protocol::stand_ins::search_path(&folder));
-        Ok(())
-    }
-
-    fn write_script(&self, folder: &Path, name: &str, real: &Path, port: &str) -> io::Result<()> {
-        stand_in::write_script(
-            folder,
-            name,
-            &[VERB, &self.0.to_string_lossy(), &real.to_string_lossy(), port],
-        )
+    /// Tells the wrappers where the command finds the device.
+    pub(crate) fn aim_at(&self, name: Option<&str>, address: SocketAddr) -> io::Result<()> {
+        if self.has_host_network {
+            let lines = format!("{}\n{}\n{}\n", address.port(), address.ip(), name.unwrap_or("localhost"));
+            fs::write(self.folder.join(TARGET), lines)?;
+        }
+        fs::write(self.folder.join(KNOWN_HOSTS), own_host_keys(name, address)?)
     }
 }
 
@@ -152,15 +150,15 @@ fn own_host_keys(name: Option<&str>, address: SocketAddr) -> io::Result<String> 
 pub(crate) fn run_if_asked() -> Option<ExitCode> {
     let mut words = std::env::args_os().skip(1);
     words.next().filter(|verb| verb == VERB)?;
-    let (folder, real, port) = (PathBuf::from(words.next()?), words.next()?, words.next()?);
+    let (folder, real) = (PathBuf::from(words.next()?), words.next()?);
     let mut arguments = Vec::from_iter(words);
 
     let key_list = File::options().append(true).open(folder.join(KEY_LIST)).ok();
-    let is_always_ours = port == ANY_PORT;
+    let target = fs::read_to_string(folder.join(TARGET)).ok();
     let settings =
-        if key_list.is_some() || !is_always_ours { settings(&real, &arguments) } else { String::new() };
+        if key_list.is_some() || target.is_some() { settings(&real, &arguments) } else { String::new() };
     let mut ssh = Command::new(&real);
-    if is_always_ours || values_of(&settings, "port").any(|value| port == value) {
+    if target.is_none_or(|target| is_for_target(&settings, &target)) {
         if let Some(list) = key_list {
             // Without the list, the recorder refuses the key and says what to do.
             let _ = add_keys(list, &settings);
@@ -174,6 +172,13 @@ pub(crate) fn run_if_asked() -> Option<ExitCode> {
     }
     eprintln!("fencelab: cannot run ssh: {}", ssh.arg0("ssh").args(arguments).exec());
     Some(ExitCode::from(u8::MAX))
+}
+
+fn is_for_target(settings: &str, target: &str) -> bool {
+    let (port, names) = target.split_once('\n').unwrap_or_default();
+    values_of(settings, "port").any(|value| value == port)
+        && values_of(settings, "hostname")
+            .any(|host| names.lines().any(|name| name.eq_ignore_ascii_case(host)))
 }
 
 /// Asks ssh which settings result from its arguments and its files.

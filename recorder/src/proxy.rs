@@ -278,6 +278,13 @@ impl RecordingProxy {
         &self.place
     }
 
+    /// Names another address at which clients reach the proxy, because their sandbox redirects it.
+    #[must_use]
+    pub fn shown_at(mut self, address: SocketAddr) -> Self {
+        self.place = ListenLocation::from_address(address);
+        self
+    }
+
     /// Returns the time since the start, as the transcript counts it.
     pub fn now(&self) -> Duration {
         self.started.elapsed()

@@ -1,4 +1,4 @@
-//! Compiles the library that keeps the tools of agents out of the user's home, so that this crate can contain it.
+//! Compiles the libraries that are loaded into other people's programs, so that this crate can contain them.
 
 use std::env;
 use std::path::PathBuf;
@@ -6,7 +6,12 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=preload");
-    let library = PathBuf::from(variable("OUT_DIR")).join("home.so");
+    compile("home");
+    compile("redirect");
+}
+
+fn compile(name: &str) {
+    let library = PathBuf::from(variable("OUT_DIR")).join(format!("{name}.so"));
     let target = variable("TARGET");
     if !target.contains("-linux-gnu") {
         std::fs::write(library, []).expect("the output folder can be written");
@@ -14,7 +19,7 @@ fn main() {
     }
 
     let mut rustc = Command::new(variable("RUSTC"));
-    rustc.args(["preload/home.rs", "--crate-type=cdylib", "--edition=2024"]);
+    rustc.args([&format!("preload/{name}.rs"), "--crate-type=cdylib", "--edition=2024"]);
     rustc.args(["-Copt-level=2", "-Cpanic=abort", "-Clto", "-Cstrip=symbols"]);
     rustc.args(env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")));
     let status = rustc.args(["--target", &target, "-o"]).arg(library).status().expect("rustc starts");

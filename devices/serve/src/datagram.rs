@@ -46,7 +46,7 @@ impl UdpEndpoint {
     ) -> io::Result<Arc<Self>> {
         let socket = network.bind_datagrams(bind)?;
         socket.set_nonblocking(true)?;
-        let address = socket.local_addr()?;
+        let address = network.shown_address(socket.local_addr()?);
         Ok(Arc::new(Self { address, socket: register_fd(socket)?, router, face, reading: Mutex::new(()) }))
     }
 

@@ -1,7 +1,7 @@
 //! The network in which sockets are made: that of this process, or the network namespace of another one.
 //!
 //! A socket stays in the namespace in which it was made. So a process that lives there makes sockets on request, and this
-//! process binds and serves them.
+//! process binds and serves them. A sandbox without a namespace has a [list of sockets](crate::SocketList) instead.
 
 use std::io::{self, IoSlice, IoSliceMut, Read, Write};
 use std::mem::MaybeUninit;
@@ -18,6 +18,8 @@ use rustix::net::{
 };
 use tokio::net::{TcpSocket, TcpStream};
 
+use crate::socket_list::{SocketKind, SocketList};
+
 /// The bit of a request that asks for UDP in place of TCP.
 const DATAGRAM: u8 = 1;
 /// The bit of a request that asks for IPv6 in place of IPv4.
@@ -27,13 +29,35 @@ const BACKLOG: i32 = 128;
 
 /// The network of an endpoint. The default is that of this process.
 #[derive(Clone, Debug, Default)]
-pub struct Network(Option<Arc<Mutex<UnixStream>>>);
+pub struct Network(SocketSource);
+
+#[derive(Clone, Debug, Default)]
+enum SocketSource {
+    #[default]
+    Own,
+    Peer(Arc<Mutex<UnixStream>>),
+    Listed(Arc<SocketList>),
+}
 
 impl Network {
     /// Returns the network of the process that [provides sockets](Self::provide_sockets) at the other end of `channel`.
     #[must_use]
     pub fn of_peer(channel: UnixStream) -> Self {
-        Self(Some(Arc::new(Mutex::new(channel))))
+        Self(SocketSource::Peer(Arc::new(Mutex::new(channel))))
+    }
+
+    /// Returns a network whose sockets are bound to this machine's loopback, and entered in a list.
+    #[must_use]
+    pub fn of_list(list: Arc<SocketList>) -> Self {
+        Self(SocketSource::Listed(list))
+    }
+
+    /// Returns the address at which clients find the socket that is bound to `local`.
+    #[must_use]
+    pub fn shown_address(&self, local: SocketAddr) -> SocketAddr {
+        let SocketSource::Listed(list) = &self.0 else { return local };
+        let redirects = list.redirects();
+        redirects.iter().find(|redirect| redirect.local == local).map_or(local, |redirect| redirect.shown)
     }
 
     /// Makes sockets for the process at the other end of `channel`, until that closes it.
@@ -56,12 +80,14 @@ impl Network {
         Ok(())
     }
 
-    /// Returns a new socket of the other process, or `None` if this is our own network.
-    fn foreign_socket(&self, kind: SocketType, address: SocketAddr) -> io::Result<Option<OwnedFd>> {
-        let Some(channel) = &self.0 else { return Ok(None) };
+    /// Returns a new socket for addresses of the family of `address`.
+    fn socket(&self, kind: SocketKind, address: SocketAddr) -> io::Result<OwnedFd> {
+        let protocol = if kind == SocketKind::Udp { DATAGRAM } else { 0 };
+        let request = protocol | if address.is_ipv6() { IPV6 } else { 0 };
+        let SocketSource::Peer(channel) = &self.0 else { return make_socket(request) };
+
         let mut channel = lock(channel);
-        let protocol = if kind == SocketType::DGRAM { DATAGRAM } else { 0 };
-        channel.write_all(&[protocol | if address.is_ipv6() { IPV6 } else { 0 }])?;
+        channel.write_all(&[request])?;
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
         rustix::io::retry_on_intr(|| {
@@ -71,7 +97,20 @@ impl Network {
             RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
             _ => None,
         });
-        socket.map(Some).ok_or_else(|| io::Error::other("the network of the agent has sent no socket"))
+        socket.ok_or_else(|| io::Error::other("the network of the agent has sent no socket"))
+    }
+
+    /// Returns a socket that clients reach at `address`.
+    fn bind(&self, kind: SocketKind, address: SocketAddr) -> io::Result<OwnedFd> {
+        let list = if let SocketSource::Listed(list) = &self.0 { Some(list) } else { None };
+        let local = list.map_or(Ok(address), |list| list.place_for(kind, address))?;
+
+        let socket = self.socket(kind, local)?;
+        // With SO_REUSEADDR, Linux searches half of its range for a free port first, even once that half is full.
+        net::sockopt::set_socket_reuseaddr(&socket, kind == SocketKind::Tcp && local.port() != 0)?;
+        net::bind(&socket, &local)?;
+        list.map_or(Ok(()), |list| list.add(&socket, kind, address))?;
+        Ok(socket)
     }
 
     /// Listens for TCP connections in this network.
@@ -79,18 +118,7 @@ impl Network {
     /// # Errors
     /// The address cannot be bound.
     pub fn listen(&self, address: SocketAddr) -> io::Result<TcpListener> {
-        let socket = match self.foreign_socket(SocketType::STREAM, address)? {
-            Some(socket) => socket,
-            None if address.port() != 0 => return TcpListener::bind(address),
-            None => {
-                let family = if address.is_ipv6() { AddressFamily::INET6 } else { AddressFamily::INET };
-                net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?
-            }
-        };
-
-        // With SO_REUSEADDR, Linux searches half of its range for a free port first, even once that half is full.
-        net::sockopt::set_socket_reuseaddr(&socket, address.port() != 0)?;
-        net::bind(&socket, &address)?;
+        let socket = self.bind(SocketKind::Tcp, address)?;
         net::sockopt::set_socket_reuseaddr(&socket, true)?;
         net::listen(&socket, BACKLOG)?;
         Ok(socket.into())
@@ -101,24 +129,15 @@ impl Network {
     /// # Errors
     /// The address cannot be bound.
     pub fn bind_datagrams(&self, address: SocketAddr) -> io::Result<UdpSocket> {
-        let Some(socket) = self.foreign_socket(SocketType::DGRAM, address)? else {
-            return UdpSocket::bind(address);
-        };
-        net::bind(&socket, &address)?;
-        Ok(socket.into())
+        self.bind(SocketKind::Udp, address).map(UdpSocket::from)
     }
 
-    /// Returns a TCP socket of this network for an address of this family. It is not bound yet.
+    /// Binds a TCP socket in this network. It refuses all connections until it listens.
     ///
     /// # Errors
-    /// The socket cannot be made.
-    pub fn stream_socket(&self, address: SocketAddr) -> io::Result<TcpSocket> {
-        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
-            return if address.is_ipv6() { TcpSocket::new_v6() } else { TcpSocket::new_v4() };
-        };
-        let socket = std::net::TcpStream::from(socket);
-        socket.set_nonblocking(true)?;
-        Ok(TcpSocket::from_std_stream(socket))
+    /// The address cannot be bound.
+    pub fn bind_stream(&self, address: SocketAddr) -> io::Result<TcpSocket> {
+        for_tokio(self.bind(SocketKind::Tcp, address)?)
     }
 
     /// Connects to a listener in this network, and blocks until then.
@@ -126,17 +145,21 @@ impl Network {
     /// # Errors
     /// There is no connection within `timeout`.
     pub fn connect_within(&self, address: SocketAddr, timeout: Duration) -> io::Result<std::net::TcpStream> {
-        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
-            return std::net::TcpStream::connect_timeout(&address, timeout);
-        };
+        let socket = self.socket(SocketKind::Tcp, address)?;
         net::sockopt::set_socket_timeout(&socket, net::sockopt::Timeout::Send, Some(timeout))?;
         rustix::io::retry_on_intr(|| net::connect(&socket, &address))?;
         Ok(socket.into())
     }
 
     pub(crate) async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
-        self.stream_socket(address)?.connect(address).await
+        for_tokio(self.socket(SocketKind::Tcp, address)?)?.connect(address).await
     }
+}
+
+fn for_tokio(socket: OwnedFd) -> io::Result<TcpSocket> {
+    let socket = std::net::TcpStream::from(socket);
+    socket.set_nonblocking(true)?;
+    Ok(TcpSocket::from_std_stream(socket))
 }
 
 fn make_socket(request: u8) -> io::Result<OwnedFd> {

@@ -319,7 +319,7 @@ pub(super) fn listen(
 pub(super) fn open(network: &Network, bind: SocketAddr) -> io::Result<(SocketAddr, tokio::net::TcpListener)> {
     let listener = network.listen(bind)?;
     listener.set_nonblocking(true)?;
-    let address = listener.local_addr()?;
+    let address = network.shown_address(listener.local_addr()?);
     Ok((address, tokio::net::TcpListener::from_std(listener)?))
 }
 

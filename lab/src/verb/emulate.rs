@@ -18,12 +18,11 @@ use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError, FaultKind};
 use fencelab_devices::spec::DeviceLabels;
 use fencelab_devices::time::Pace;
-use fencelab_devices::{Device, DeviceSpec, Power, SiteVariation};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power, SiteVariation};
 use fencelab_exec::testability::refuse_confined;
 use fencelab_hardware::machine::Machine;
 use fencelab_serve::{BoundEndpoint, DeviceHandle};
 
-use crate::address;
 use crate::control::{self, ControlState, EmulatedDevice};
 use crate::corpus::CorpusArgs;
 use crate::emulation_recorder::EmulationRecorder;
@@ -32,6 +31,7 @@ use crate::input;
 use crate::output;
 use crate::protocol::SharePort;
 use crate::signals::{ShutdownSignals, raise_file_limit, runtime};
+use crate::{address, credentials};
 
 /// How often recordings are written and commands passed to neighbours.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -217,6 +217,7 @@ pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     let mut machines = args.nodes.as_deref().map(Machine::load).transpose()?.unwrap_or_default();
     machines.extend(args.power.iter().cloned());
+    check_password(&args, &machines)?;
     let specs = labelled_specs(&args, &mut machines)?;
     check_states(&args, &specs)?;
     if args.has_command() {
@@ -230,6 +231,22 @@ pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     raise_file_limit();
     runtime()?.block_on(serve(&args, &specs, machines))
+}
+
+/// Refuses to let other machines switch real ones with the password that the manual shows.
+fn check_password(args: &EmulateArgs, machines: &[Machine]) -> Result<(), VerbError> {
+    if machines.is_empty()
+        || args.listen.is_loopback()
+        || credentials::lab().password != Credentials::default().password
+    {
+        return Ok(());
+    }
+    let words = format!(
+        "anyone who reaches {} could switch your machines with fencelab's published password; set {} to a password of your own",
+        args.listen,
+        credentials::LAB_PASSWORD
+    );
+    Err(VerbError::new(ExitKind::Refused, words))
 }
 
 /// Serves one device for as long as a command runs.

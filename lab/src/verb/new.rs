@@ -23,7 +23,7 @@ mod watch;
 use std::convert::Infallible;
 use std::io::{IsTerminal, Read};
 
-use fencelab_exec::isolation;
+use fencelab_exec::sandbox::agents;
 use fencelab_transcript::call::CallTemplate;
 
 use self::agent::RealAgent;
@@ -80,13 +80,13 @@ fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<I
 /// Fails unless the agent is isolated, or the user agrees. Even when it is asked for its metadata, a script may act on
 /// built-in defaults.
 fn agree_to_network(args: &NewArgs, questions: &mut Questions) -> Result<(), VerbError> {
-    if args.test.has_host_network() {
-        isolation::keep_host_network();
-    }
+    args.test.network.apply();
+    agents::sandbox()
+        .map_err(|error| VerbError::new(ExitKind::Refused, format!("the agent was not started: {error}")))?;
 
     let question = "The agent will be started with access to this machine's network, and may switch any device that it knows. \
                     Is that safe?";
-    if isolation::is_isolated() || args.yes || questions.confirm(question, "--yes")? {
+    if !args.test.network.host_network || args.yes || questions.confirm(question, "--yes")? {
         return Ok(());
     }
     Err(VerbError::new(ExitKind::Refused, "the agent was not started"))

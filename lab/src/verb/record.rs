@@ -28,6 +28,7 @@ use surroundings::Surroundings;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::{IdentityArgs, author_name};
+use crate::network::NetworkArgs;
 use crate::output;
 use crate::protocol::{CrawlArgs, LinkName, WalkArgs};
 use crate::ready::address_fields;
@@ -117,9 +118,8 @@ pub(crate) struct RecordArgs {
     /// --crawl. The client must still log in itself.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
-    /// Give the command a network that holds only the recorder, as for an agent that fencelab starts by itself.
-    #[arg(long, hide = true)]
-    isolate: bool,
+    #[command(flatten)]
+    network: NetworkArgs,
     /// Make this file if nothing was sent to the device. Without a transcript, `new` could not tell that from a lost answer.
     #[arg(long, hide = true, value_name = "FILE")]
     unsent_marker: Option<PathBuf>,
@@ -135,7 +135,7 @@ pub(crate) struct RecordArgs {
     /// address. On a serial line, {path} becomes the recorder's terminal. With --link command, {stand-ins} becomes
     /// the folder of the wrapper scripts.
     ///
-    /// A command without {port} runs in a private network, where connections to --device go to the recorder.
+    /// The command runs in a sandbox, where connections to --device go to the recorder, and no other host can be reached.
     ///
     /// If the command fails, fencelab saves the recording, prints a warning and still exits with 0. If the command
     /// also tries to reach another host, fencelab exits with 8.
@@ -181,6 +181,7 @@ pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
         );
     }
     address::check_listen_address(args.listen.ip(), args.expose)?;
+    args.network.check_listen_address(args.listen.ip(), &args.command)?;
     // On the other links, such an agent gets a sandbox.
     if matches!(args.link, LinkName::Command | LinkName::Serial | LinkName::Cluster(_)) {
         refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
@@ -235,7 +236,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let mut surroundings = match (&command, &device) {
         (Some(command), RecordedDevice::At(address)) => Surroundings::new(args, command, address)?,
         (Some(command), RecordedDevice::Port(port, _)) => Surroundings::for_serial_port(args, command, port),
-        (None, _) => Surroundings::usual(args),
+        (None, _) => Surroundings::default(),
     };
     if let Some(list) = surroundings.key_list.clone() {
         link = link.with_key_list(list);
@@ -257,13 +258,14 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     let protocol = link.protocol().name();
-    let proxy = device.proxy(args, &surroundings, link, recording)?;
+    let proxy = device.proxy(args, &mut surroundings, link, recording)?;
     let place = proxy.location().clone();
     let (ended, intent) = if let Some(command) = command {
         let intent = command.intent().clone();
+        let keeper = surroundings.keeper(&place)?;
         let runner = |words: &[String], stdin| {
             let stop = search.as_ref().map(|search| &*search.stop);
-            command::run(words, stdin, surroundings.keeper(&place)?, &runtime, (&mut signals, stop))
+            command::run(words, stdin, keeper, &runtime, (&mut signals, stop))
         };
         (command.run_against(&proxy, runner), intent)
     } else {
@@ -287,8 +289,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
         return Err(outcome::with_kept_file(failure, path));
     }
     let ended = ended.or_exit(ExitKind::Command)?;
-    let is_isolated = surroundings.is_isolated();
-    let other_hosts = surroundings.finish(&summary);
+    let other_hosts = surroundings.finish(&summary)?;
     // A device on a serial line may speak unasked.
     let is_unasked = args.link == LinkName::Serial && search.is_some() && summary.to_device == 0;
     if summary.from_device == 0 || is_unasked {
@@ -301,7 +302,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
             link: args.link,
             ended,
             has_placeholders,
-            is_isolated,
+            is_isolated: !args.network.host_network,
             other_hosts: &other_hosts,
         };
         return Err(nothing.failure(&args.command, &summary));

@@ -23,9 +23,9 @@ use fencelab_exec::testability::refuse_confined;
 
 pub(crate) use self::command::CommandArgs;
 pub(crate) use self::for_test::choose_for_test;
+use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;
-use crate::{address, input};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -67,15 +67,9 @@ pub(crate) struct ReplayArgs {
     /// the command's options.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
-    /// Let the command use this Unix socket or named pipe, for example a password manager's socket. May be
-    /// repeated.
-    ///
-    /// The command can then reach whatever the server behind the socket can reach, including a real device.
-    #[arg(long, value_name = "PATH", requires = "command")]
-    allow_socket: Vec<PathBuf>,
     /// The command to run against the recorded device. You can use the recorded command unchanged, with the real
-    /// device's address and login. The command then runs in a sandbox, which redirects that address to the replay
-    /// and hides this machine's sockets and devices.
+    /// device's address and login. The command runs in a sandbox, which redirects that address to the replay
+    /// and keeps the command from all other hosts, sockets and devices.
     ///
     /// fencelab replaces {host} and {port} in the command's arguments with the replay's address. On a serial line,
     /// {path} becomes the replay's terminal. For recorded programs, {stand-ins} becomes the folder of the scripts
@@ -93,6 +87,7 @@ pub(crate) struct ReplayArgs {
 
 pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
     address::check_listen_address(args.listen, args.expose)?;
+    args.folder.network().check_listen_address(args.listen, &args.command)?;
     refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     if !args.over.transport.is_empty() {
         if args.folder.is_given() {
@@ -102,13 +97,9 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
         return bench::replay(&args.over, &args.file);
     }
     if !args.command.is_empty() && args.folder.is_for_agents() {
-        let words = "--agent, --against, --option, --env and --host-network apply only to agents that fencelab \
+        let words = "--agent, --against, --option and --env apply only to agents that fencelab \
              starts itself; remove either these options or the command after `--`";
         return Err(VerbError::new(ExitKind::Usage, words));
-    }
-
-    for socket in &args.allow_socket {
-        socket.metadata().map_err(|error| input::unreadable(socket, error))?;
     }
 
     if args.command.is_empty() && args.is_plain() { serve::run(&args) } else { folder::run(&args) }
@@ -118,13 +109,14 @@ impl ReplayArgs {
     fn command_args(&self) -> CommandArgs<'_> {
         CommandArgs {
             listen: SocketAddr::new(self.listen, self.port),
-            is_plain: self.is_plain(),
-            ..CommandArgs::sealed(&self.command, self.credentials.as_deref(), &self.allow_socket)
+            is_tested: false,
+            ..CommandArgs::for_test(&self.command, self.credentials.as_deref(), self.folder.network())
         }
     }
 
     /// Returns whether there is one transcript, and no option that asks for a report or an agent.
     fn is_plain(&self) -> bool {
-        !(self.file.is_dir() || self.folder.is_given() || self.over.reports.is_given())
+        let opens_for_agents = self.command.is_empty() && !self.folder.network().words().is_empty();
+        !(self.file.is_dir() || opens_for_agents || self.folder.is_given() || self.over.reports.is_given())
     }
 }

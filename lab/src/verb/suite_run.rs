@@ -88,6 +88,7 @@ pub(crate) fn play(
     let whole_run = RepeatCommand::from_words(["fencelab".to_owned()].into_iter().chain(arguments::masked()));
     static_results.finish(&plan, &whole_run, &mut run);
     watcher.bar.end();
+    crate::network::print_blocked();
     drop(watcher);
     let mut outcome = RunOutcome {
         grave_troubles: run.grave_troubles,

@@ -22,7 +22,7 @@ pub use exec::agent_runner::{AgentJob, AgentRunner};
 pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use exec::stop::StopHandle;
 pub use exec::tested_command::{HealthyRun, TestedCommand};
-pub use fencelab_exec::isolation::advice as network_advice;
+pub use fencelab_exec::sandbox::agents::advice as network_advice;
 pub use model::agent::{Agent, AgentChoice};
 pub use model::basis::ConditionSource;
 pub use model::call_detail::{CallDetail, CallDetails};

@@ -29,9 +29,13 @@ impl Agent {
     /// Returns the network in which it finds its device, unless it has a sandbox. A built-in agent is part of this process.
     ///
     /// # Errors
-    /// The [network of agents](crate::isolation) can make no sockets.
+    /// The [sandbox of agents](crate::sandbox::agents) can make no sockets.
     pub fn network(&self) -> std::io::Result<fencelab_serve::Network> {
-        if self.is_builtin() { Ok(fencelab_serve::Network::default()) } else { crate::isolation::network() }
+        if self.is_builtin() {
+            Ok(fencelab_serve::Network::default())
+        } else {
+            crate::sandbox::agents::network()
+        }
     }
 
     /// The prefix of the version in the header of a transcript that a built-in agent made.

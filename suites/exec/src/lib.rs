@@ -1,10 +1,11 @@
 //! Starts other people's programs. It knows no cases, properties or verdicts.
 //!
 //! - An [`Agent`] is an installed program, or comes from a [`checkout`]. [`testability`] says what it needs.
-//! - It runs as a new [`process`] or from a [`warm`] interpreter, in [`isolation`] or in a [`sandbox`].
+//! - It runs as a new [`process`] or from a [`warm`] interpreter, always in a [`sandbox`].
 //! - [`lines`] follows which statements of its [`source`] it reaches.
 
 mod agent;
+pub mod agent_sandbox;
 pub mod checkout;
 mod confinement;
 pub mod environment;
@@ -13,7 +14,6 @@ pub mod fingerprint;
 pub mod flaws;
 pub mod home;
 pub mod interpreter;
-pub mod isolation;
 pub mod library;
 pub mod lines;
 pub mod modules;
@@ -24,9 +24,9 @@ pub mod origin;
 pub mod plugin;
 pub mod process;
 pub mod programs;
+pub mod proxies;
 pub mod restriction;
 pub mod sandbox;
-mod sandbox_entry;
 mod script;
 mod shebang;
 pub mod source;

@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use crate::agent_sandbox;
 use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
 use crate::interpreter::python_command;
@@ -12,7 +13,7 @@ use crate::observed::{self, ObservedImports};
 use crate::origin::OwnLibrary;
 use crate::plugin;
 use crate::process::{self, ProcessOutput};
-use crate::sandbox::{Sandbox, SandboxId};
+use crate::sandbox::SandboxEntry;
 use crate::shebang;
 use crate::testability::is_confined;
 
@@ -36,10 +37,11 @@ pub fn query(
 
     for _ in 0..ATTEMPT_LIMIT {
         let folders = observed::library_folders(path);
-        let sandbox = (wants_sandbox || is_confined(path)).then(|| Sandbox::for_metadata(path, environment));
+        let sandbox = (wants_sandbox || is_confined(path))
+            .then(|| agent_sandbox::for_metadata(path, environment, &Default::default()));
         let sandbox = sandbox.transpose().map_err(|error| format!("not tested: {error}"))?;
-        let id = sandbox.as_ref().map(Sandbox::id);
-        let answer = probe(path, environment, id);
+        let id = sandbox.as_ref().and_then(|sandbox| sandbox.entry().cloned());
+        let answer = probe(path, environment, id.clone());
 
         let needs_other_sandbox = match &sandbox {
             Some(sandbox) => {
@@ -76,8 +78,8 @@ pub fn confined_metadata(program: &Path) -> Option<String> {
 #[must_use]
 pub fn confined_call(program: &Path, input: &str) -> Option<ProcessOutput> {
     let environment = AgentVariables::default();
-    let sandbox = Sandbox::for_metadata(program, &environment).ok()?;
-    process::query(program, Vec::new(), input, &environment, Some(sandbox.id())).ok()
+    let sandbox = agent_sandbox::for_metadata(program, &environment, &Default::default()).ok()?;
+    process::query(program, Vec::new(), input, &environment, sandbox.entry().cloned()).ok()
 }
 
 /// Asks a Python script for its metadata through `probe.py`, and notes its imports. Returns `None` for any
@@ -85,11 +87,12 @@ pub fn confined_call(program: &Path, input: &str) -> Option<ProcessOutput> {
 fn probe(
     path: &Path,
     environment: &AgentVariables,
-    sandbox: Option<SandboxId>,
+    sandbox: Option<SandboxEntry>,
 ) -> Option<(ProcessOutput, Vec<PathBuf>)> {
     let mut args = python_command(path, environment)?.into_iter();
     let interpreter = PathBuf::from(args.next()?);
     let script = std::path::absolute(path).ok()?;
+    crate::sandbox::prepare_temporary_folder();
     let folder = environment.temporary_folder().ok()?;
     let result = folder.path().join("modules");
     let forbidden = if sandbox.is_some() { String::new() } else { NEEDS.confined.importing.join(" ") };

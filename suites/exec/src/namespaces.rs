@@ -1,4 +1,4 @@
-//! The steps in Linux namespaces that sandboxes, the network of agents and the nodes of a drill share.
+//! The steps in Linux namespaces that sandboxes and the nodes of a drill share.
 
 mod loopback;
 
@@ -14,6 +14,11 @@ use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
 
 pub(crate) use self::loopback::{add_loopback_address, make_all_addresses_local, start_loopback};
+
+/// Every setting that a machine may need before it allows the namespaces.
+pub const HOW_TO_ALLOW: &str = "To allow user namespaces on Ubuntu, run `sudo sysctl \
+    kernel.apparmor_restrict_unprivileged_userns=0`. In Docker, add `--security-opt seccomp=unconfined --security-opt \
+    apparmor=unconfined --security-opt systempaths=unconfined`. Elsewhere, run `sudo sysctl user.max_user_namespaces=15000`";
 
 /// Says in an error which step has failed.
 pub fn step<T>(name: impl Display, result: Result<T, impl Display>) -> io::Result<T> {

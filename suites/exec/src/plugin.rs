@@ -3,11 +3,12 @@
 
 use std::path::Path;
 
+use fencelab_devices::spec::SandboxSpec;
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
+use crate::agent_sandbox;
 use crate::environment::AgentVariables;
 use crate::process::{self, ProcessOutput};
-use crate::sandbox::Sandbox;
 use crate::script::ScriptText;
 
 /// The actions of fence agents with a plugin's word for each. Its `status` is about the device, not a node.
@@ -38,9 +39,11 @@ pub fn is_plugin(program: &Path) -> bool {
 /// # Errors
 /// It cannot be started in a sandbox.
 pub(crate) fn query(path: &Path, environment: &AgentVariables) -> Result<ProcessOutput, String> {
-    let sandbox = Sandbox::for_metadata(path, environment).map_err(|error| format!("not tested: {error}"))?;
+    let spec = SandboxSpec { has_fixed_port: true, ..SandboxSpec::default() };
+    let sandbox = agent_sandbox::for_metadata(path, environment, &spec)
+        .map_err(|error| format!("not tested: {error}"))?;
     let arguments = vec!["getinfo-xml".to_owned()];
-    let mut output = process::query_metadata_with(path, arguments, environment, Some(sandbox.id()))?;
+    let mut output = process::query_metadata_with(path, arguments, environment, sandbox.entry().cloned())?;
 
     // `gethosts` is left out, because it lists the configured nodes and not the plugs of the device.
     output.stdout = format!(

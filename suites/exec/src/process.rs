@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -23,9 +23,8 @@ use tokio::time::timeout;
 
 use crate::environment::AgentVariables;
 use crate::exit::{AgentExit, OUTPUT_LIMIT};
-use crate::isolation;
 use crate::restriction::Restriction;
-use crate::sandbox_entry::{self, SandboxId};
+use crate::sandbox::{self, SandboxEntry, agents};
 
 /// How long the pipes may stay open after the whole group was killed.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,8 +44,8 @@ pub struct ProgramCall {
     pub env: BTreeMap<String, String>,
     /// The folder it runs in, which is also its `HOME` and `TMPDIR`.
     pub folder: PathBuf,
-    /// The sandbox that it runs in. Without one, it runs in [`isolation`].
-    pub sandbox: Option<SandboxId>,
+    /// The sandbox that it runs in. Without one, it runs in the one that [agents] share.
+    pub sandbox: Option<SandboxEntry>,
     /// The clock that it follows. `env` has the variables of a virtual one.
     pub clock: Clock,
 }
@@ -96,7 +95,7 @@ pub async fn run_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> 
 
 async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io::Result<ProcessOutput> {
     let leftovers = LeftoverGuard::for_run(&program.folder);
-    let untraced = command(program);
+    let untraced = command(program)?;
     let mut command = trace::command(Path::new(untraced.get_program()));
     let variables = untraced.get_envs().filter_map(|(name, value)| Some((name, value?)));
     command.args(untraced.get_args()).env_clear().envs(variables).current_dir(&program.folder);
@@ -133,28 +132,48 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
 }
 
 /// Returns the command that starts a program, without its standard streams.
-pub(crate) fn command(program: &ProgramCall) -> std::process::Command {
-    let mut command = launcher(program, program.path.as_os_str(), false);
+pub(crate) fn command(program: &ProgramCall) -> io::Result<std::process::Command> {
+    if lacks_interpreter_line(&program.path) {
+        return Err(io::Error::from_raw_os_error(nix::libc::ENOEXEC));
+    }
+    let mut command = launcher(program, program.path.as_os_str(), false)?;
     command.args(&program.args);
-    command
+    Ok(command)
 }
 
-/// Returns the command that starts `executable` with the folder, the variables and the isolation of a call. An
+/// The helper would hand such a file to a shell, whatever its language.
+fn lacks_interpreter_line(program: &Path) -> bool {
+    let mut start = Vec::new();
+    program.is_absolute()
+        && std::fs::File::open(program).and_then(|file| file.take(4).read_to_end(&mut start)).is_ok()
+        && !start.starts_with(b"#!")
+        && start != b"\x7fELF"
+}
+
+/// Returns the command that starts `executable` with the folder, the variables and the sandbox of a call. An
 /// interpreter that `forks` keeps the right to move its forks to other sandboxes.
-pub(crate) fn launcher(call: &ProgramCall, executable: &OsStr, forks: bool) -> std::process::Command {
+pub(crate) fn launcher(
+    call: &ProgramCall,
+    executable: &OsStr,
+    forks: bool,
+) -> io::Result<std::process::Command> {
     let restriction = Restriction::of(&call.env);
-    let mut command = match call.sandbox {
-        Some(sandbox) if forks => sandbox_entry::command_for_forks(sandbox, executable),
-        Some(sandbox) => sandbox_entry::command(sandbox, executable),
-        None if restriction.is_some() => isolation::command_through_helper(executable),
-        None => isolation::command(executable),
+    let entry = match (&call.sandbox, &restriction) {
+        (Some(entry), _) => Some(entry.clone()),
+        (None, Some(restriction)) => Some(serde_json::from_str(&restriction.sandbox)?),
+        (None, None) => agents::sandbox().map_err(io::Error::other)?.entry().cloned(),
+    };
+    let mut command = match entry {
+        Some(entry) if forks => entry.command_for_forks(executable),
+        Some(entry) => entry.command(executable),
+        None => std::process::Command::new(executable),
     };
     let mut variables = environment(call);
     if let Some(restriction) = restriction {
         restriction.defer_variables(&mut variables);
     }
     command.env_clear().envs(variables).current_dir(&call.folder);
-    command
+    Ok(command)
 }
 
 /// Returns the folders in which agents find programs.
@@ -193,7 +212,7 @@ pub fn exit_from_status(status: ExitStatus) -> AgentExit {
 /// Spawns a program. It retries on ETXTBSY, which happens briefly if another thread of ours forked while the
 /// file was open for writing.
 pub async fn start(program: &ProgramCall) -> io::Result<Child> {
-    let mut command = Command::from(command(program));
+    let mut command = Command::from(command(program)?);
     command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -275,7 +294,7 @@ impl ProcessStreams {
     pub async fn finish(self, exit: AgentExit) -> ProcessOutput {
         self.feed.abort();
         let (stdout, stderr) = (self.stdout.finish().await, self.stderr.finish().await);
-        match sandbox_entry::refusal(&exit, &stderr) {
+        match sandbox::refusal(&exit, &stderr) {
             Some(why) => ProcessOutput::not_started(why),
             None => ProcessOutput { exit, stdout, stderr, children: None },
         }
@@ -317,7 +336,7 @@ impl OutputCapture {
 pub(crate) fn query_metadata(
     path: &Path,
     environment: &AgentVariables,
-    sandbox: Option<SandboxId>,
+    sandbox: Option<SandboxEntry>,
 ) -> Result<ProcessOutput, String> {
     query_metadata_with(path, Vec::new(), environment, sandbox)
 }
@@ -327,7 +346,7 @@ pub(crate) fn query_metadata_with(
     path: &Path,
     args: Vec<String>,
     environment: &AgentVariables,
-    sandbox: Option<SandboxId>,
+    sandbox: Option<SandboxEntry>,
 ) -> Result<ProcessOutput, String> {
     query(path, args, "action=metadata\n", environment, sandbox)
 }
@@ -338,8 +357,11 @@ pub(crate) fn query(
     args: Vec<String>,
     input: &str,
     environment: &AgentVariables,
-    sandbox: Option<SandboxId>,
+    sandbox: Option<SandboxEntry>,
 ) -> Result<ProcessOutput, String> {
+    if sandbox.is_none() {
+        agents::sandbox().map_err(|error| format!("not tested: {error}"))?;
+    }
     let folder = environment.temporary_folder().map_err(|error| error.to_string())?;
     let program = ProgramCall {
         path: std::path::absolute(path).map_err(|error| error.to_string())?,
@@ -349,7 +371,7 @@ pub(crate) fn query(
         sandbox,
         clock: Clock::real(),
     };
-    let bound = if sandbox.is_some() { SANDBOXED_METADATA_BOUND } else { METADATA_BOUND };
+    let bound = if program.sandbox.is_some() { SANDBOXED_METADATA_BOUND } else { METADATA_BOUND };
     let ask = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         Ok::<_, io::Error>(runtime.block_on(run(&program, input, bound)))

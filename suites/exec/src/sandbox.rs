@@ -1,51 +1,51 @@
-//! Sandboxes: user, network and mount namespaces in which an agent has only loopback, and sees none of the user's credentials.
+//! The one launcher of other people's programs. A [`Reach`] says what a program may reach, and a [`Sandbox`] enforces it.
 //!
-//! A second process of this program, the *keeper*, keeps the namespaces of a `Sandbox` alive, and makes the sockets on which this
-//! process serves the device. Agents join the namespaces as they start. Process ids are the same inside, so agents are watched and
-//! ended like any other process.
+//! A sandbox consists of Linux namespaces if the machine allows them, and otherwise of a seccomp filter and Landlock. With
+//! neither, it does not start. In both kinds, a helper process enters the sandbox and then becomes the program. Process
+//! ids are the same inside, so programs are watched and ended like any other process.
 
-mod case;
+pub mod agents;
+mod blocked;
+mod bpf;
 mod channels;
-mod client;
+mod entry;
+mod filtered;
 mod helper;
-mod keeper;
 mod kernel_rules;
 mod layout;
-mod mount_step;
-mod mounts;
-mod other_hosts;
-mod placeholders;
+mod namespaced;
 mod plan;
-mod restricted;
-mod secrets;
+mod reach;
+pub(crate) mod secrets;
 mod walk;
 
-use std::fs::{self, File};
-use std::io;
-use std::os::fd::AsRawFd;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::sync::{Mutex, OnceLock};
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+use std::{fs, io};
 
-use fencelab_base::sync::lock;
-use fencelab_devices::spec::SandboxSpec;
+use fencelab_serve::Network;
 use tempfile::TempDir;
 
-pub use self::case::{CaseSandbox, SandboxPool, SandboxedCall};
-pub use self::client::{ClientLayout, ClientNetwork, ClientSandbox};
+pub use self::blocked::{BlockedAttempts, OtherHost};
+pub(crate) use self::entry::has_helper;
+pub use self::entry::{NOT_STARTED_CODE, SandboxEntry, refusal, use_helper};
+use self::filtered::FilteredSandbox;
 pub use self::helper::run_helper;
-use self::keeper::Keeper;
 pub use self::layout::SandboxLayout;
-use self::mounts::MountPlan;
-pub use self::other_hosts::OtherHost;
-pub use self::placeholders::Placeholders;
-use self::plan::SandboxPlan;
-pub use self::restricted::{StoredParts, restrict};
-use crate::environment::AgentVariables;
-pub use crate::sandbox_entry::{NOT_STARTED_CODE, SandboxId, refusal, use_helper};
+use self::namespaced::NamespacedSandbox;
+pub(crate) use self::namespaced::any_block_device;
+pub use self::reach::{FileReach, FixedDevice, HostWatch, NetworkReach, Reach};
+use crate::namespaces::HOW_TO_ALLOW;
 
-/// The user namespace of all sandboxes. They share it, so that the forks of one warm interpreter can join any of them.
-static USER_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
+/// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
+pub const OWN_AGENT_VARIABLE: &str = "FENCELAB_OWN_AGENT";
+
+/// Why this machine has refused namespaces. They are then not tried again where a filter can replace them.
+static NAMESPACE_REFUSAL: OnceLock<String> = OnceLock::new();
+static TEMPORARY_FOLDER_HOOK: OnceLock<fn()> = OnceLock::new();
 
 /// The reason why there is no sandbox, with what to do about it.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -57,10 +57,26 @@ pub enum SandboxError {
     NoHelper,
     /// The system refuses the namespaces, or what is done in them.
     #[error(
-        "the agent needs a sandbox, which this machine cannot create ({0}); enable user namespaces, and check \
-         that `unshare -Urnm mount -t tmpfs none /run` works (docs/reference/sandbox.md)"
+        "the agent needs a sandbox with user namespaces, which this machine cannot create ({0}). {HOW_TO_ALLOW}"
     )]
-    Refused(String),
+    NoNamespaces(String),
+    /// The system refuses both kinds of sandbox.
+    #[error(
+        "fencelab cannot keep programs away from real devices on this machine, because it has neither user namespaces \
+         ({namespaces}) nor a filter for system calls ({filter}). {HOW_TO_ALLOW}"
+    )]
+    NoProtection {
+        /// Why there are no namespaces.
+        namespaces: String,
+        /// Why there is no filter.
+        filter: String,
+    },
+    /// A program with the machine's network cannot be kept from its real device.
+    #[error(
+        "with --host-network, the command would reach the real device, because this machine has no filter for system \
+         calls ({0}); replace the device's address in the command with {{host}} and {{port}}"
+    )]
+    NoRedirect(String),
     /// The machine has no block device that could stand for those of the device.
     #[error(
         "the agent checks that its disks are block devices, but there is no block device in this machine's \
@@ -68,7 +84,7 @@ pub enum SandboxError {
     )]
     NoBlockDevice,
     /// Its files or its process cannot be made.
-    #[error("the agent's sandbox cannot be prepared: {0}")]
+    #[error("the sandbox cannot be prepared: {0}")]
     System(String),
 }
 
@@ -78,73 +94,203 @@ impl From<io::Error> for SandboxError {
     }
 }
 
-/// Namespaces that exist until this is dropped, or this process ends in any way.
+/// Names a function that prepares the temporary folder, which some sandboxes use until this program ends.
+pub fn prepare_temporary_folder_with(hook: fn()) {
+    TEMPORARY_FOLDER_HOOK.get_or_init(|| hook);
+}
+
+pub(crate) fn prepare_temporary_folder() {
+    if let Some(prepare) = TEMPORARY_FOLDER_HOOK.get() {
+        prepare();
+    }
+}
+
+/// The surroundings in which programs reach only what a [`Reach`] allows. They exist until this is dropped.
 #[derive(Debug)]
 pub struct Sandbox {
-    keeper: Keeper,
-    mounts: MountPlan,
-    _folder: TempDir,
+    protection: Protection,
+    device_name: Option<String>,
+    folder: Option<TempDir>,
+}
+
+#[derive(Debug)]
+enum Protection {
+    Namespaces(Box<NamespacedSandbox>),
+    Filter(Box<FilteredSandbox>),
+    /// Nothing has to be enforced, or the program has no [helper](run_helper).
+    None,
 }
 
 impl Sandbox {
-    /// Makes the namespaces, and waits until they are ready.
-    pub fn start(layout: &SandboxLayout) -> Result<Self, SandboxError> {
-        let folder = tempfile::Builder::new().prefix("sandbox-").tempdir()?;
-        let mut mounts = MountPlan::for_agent(folder.path(), layout)?;
-        SandboxPlan { mounts: mounts.take_steps(), ..SandboxPlan::default() }.save(folder.path())?;
+    /// Makes the sandbox, and waits until it is ready.
+    ///
+    /// # Errors
+    /// This machine cannot enforce the reach.
+    pub fn start(reach: &Reach) -> Result<Self, SandboxError> {
+        let unprotected = Self { protection: Protection::None, device_name: None, folder: None };
+        if !has_helper() && reach.layout().is_some() {
+            return Err(SandboxError::NoHelper);
+        }
+        if !has_helper() || reach.is_unlimited() {
+            return Ok(unprotected);
+        }
 
-        // The first sandbox creates the user namespace, and holds the lock until then.
-        // The others join it, and need not wait for each other.
-        let mut user_namespace = lock(&USER_NAMESPACE);
-        let keeper = if let Some(descriptor) = user_namespace.as_ref().map(AsRawFd::as_raw_fd) {
-            drop(user_namespace);
-            Keeper::start(folder.path(), Some(&format!("/proc/{}/fd/{descriptor}", std::process::id())))?
-        } else {
-            let keeper = Keeper::start(folder.path(), None)?;
-            *user_namespace = Some(File::open(format!("/proc/{}/ns/user", keeper.process.id()))?);
-            keeper
+        prepare_temporary_folder();
+        match Self::start_in(&crate::programs::temp_dir(), reach) {
+            // Agents restore real power, so they must start on a full disk too.
+            Err(error @ SandboxError::System(_)) if matches!(reach.files, FileReach::Shared) => {
+                Self::start_in(Path::new("/dev/shm"), reach).map_err(|_| error)
+            }
+            Err(SandboxError::NoProtection { .. }) if std::env::var_os(OWN_AGENT_VARIABLE).is_some() => {
+                Ok(unprotected)
+            }
+            result => result,
+        }
+    }
+
+    fn start_in(parent: &Path, reach: &Reach) -> Result<Self, SandboxError> {
+        let folder = tempfile::Builder::new().prefix("sandbox-").tempdir_in(parent.canonicalize()?)?;
+        reach.write_files(folder.path())?;
+        let protection = Protection::start(folder.path(), reach)?;
+        let device_name = reach.device.as_ref().and_then(|device| device.name.clone());
+        Ok(Self { protection, device_name, folder: Some(folder) })
+    }
+
+    /// Returns the network in which the recorder or the emulated device has to listen.
+    ///
+    /// # Errors
+    /// The process that makes its sockets has ended, and no other can be started.
+    pub fn network(&self) -> io::Result<Network> {
+        match &self.protection {
+            Protection::Namespaces(sandbox) => sandbox.network(),
+            Protection::Filter(sandbox) => Ok(sandbox.network()),
+            Protection::None => Ok(Network::default()),
+        }
+    }
+
+    /// Returns the handle by which a process enters the sandbox, unless it enforces nothing.
+    #[must_use]
+    pub fn entry(&self) -> Option<&SandboxEntry> {
+        match &self.protection {
+            Protection::Namespaces(sandbox) => Some(&sandbox.entry),
+            Protection::Filter(sandbox) => Some(&sandbox.entry),
+            Protection::None => None,
+        }
+    }
+
+    /// Returns the variables that lead a program to the sockets that have been bound so far.
+    pub(crate) fn variables(&self) -> BTreeMap<String, String> {
+        match &self.protection {
+            Protection::Filter(sandbox) => sandbox.variables(),
+            Protection::Namespaces(_) | Protection::None => BTreeMap::new(),
+        }
+    }
+
+    /// Returns the command that starts a program inside, with the folder and the variables of this process. The device
+    /// must be listening by now.
+    #[must_use]
+    pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
+        let Some(entry) = self.entry() else { return Command::new(program) };
+        let mut command = entry.command(program.as_ref());
+        command.envs(self.variables());
+        command
+    }
+
+    /// Returns whether the device's own address leads this program to fencelab. Without namespaces that needs a
+    /// library, which only programs of the GNU C library load.
+    #[must_use]
+    pub fn can_redirect(&self, program: &Path) -> bool {
+        self.has_namespaces() || filtered::loads_library(program)
+    }
+
+    /// Returns whether the sandbox consists of namespaces.
+    #[must_use]
+    pub fn has_namespaces(&self) -> bool {
+        matches!(self.protection, Protection::Namespaces(_))
+    }
+
+    /// Returns what the programs have tried in vain so far.
+    ///
+    /// # Errors
+    /// The process that watches the network has ended, so attempts may be missing.
+    pub fn blocked(&self) -> io::Result<BlockedAttempts> {
+        let mut blocked = match &self.protection {
+            Protection::Namespaces(sandbox) => sandbox.blocked()?,
+            Protection::Filter(sandbox) => sandbox.blocked(),
+            Protection::None => BlockedAttempts::default(),
         };
-        Ok(Self { keeper, mounts, _folder: folder })
+        blocked.keep_other_names(self.device_name.as_deref());
+        Ok(blocked)
     }
 
-    /// Makes a sandbox without a device.
-    pub fn for_metadata(program: &Path, environment: &AgentVariables) -> Result<Self, SandboxError> {
-        Self::start(&SandboxLayout::new(&[program], &environment.values(), &SandboxSpec::default()))
+    /// Sets the lines that `/etc/hosts` has besides that for `localhost`, if the reach replaces this file.
+    pub(crate) fn write_hosts(&self, lines: &str) -> io::Result<()> {
+        fs::write(self.own_file(reach::HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
     }
 
-    /// Returns the handle by which a process joins it.
-    pub fn id(&self) -> SandboxId {
-        SandboxId(self.keeper.process.id())
+    /// Returns the path at which a program with hidden files finds the certificate of the lab's authority.
+    pub(crate) fn authority(&self) -> PathBuf {
+        if self.has_namespaces() {
+            namespaced::AUTHORITY.into()
+        } else {
+            self.own_file(reach::AUTHORITY_FILE)
+        }
+    }
+
+    /// Returns where this process finds a path that an empty folder covers inside.
+    pub(crate) fn outer_path(&self, inner: &Path) -> io::Result<PathBuf> {
+        match &self.protection {
+            Protection::Namespaces(sandbox) => sandbox.mounts.outer_path(inner),
+            Protection::Filter(_) | Protection::None => Err(io::ErrorKind::Unsupported.into()),
+        }
     }
 
     /// Returns whether a path of this machine may be missing inside.
     pub(crate) fn hides(&self, path: &Path) -> bool {
-        self.mounts.outer_path(path).is_ok()
-            || path.canonicalize().is_ok_and(|real| self.mounts.outer_path(&real).is_ok())
+        self.outer_path(path).is_ok() || path.canonicalize().is_ok_and(|real| self.outer_path(&real).is_ok())
     }
 
-    /// Returns whether another case can use it, after removing what the last one has written.
-    fn reset(&mut self) -> bool {
-        matches!(self.keeper.process.try_wait(), Ok(None)) && self.mounts.clear().is_ok()
+    /// Returns whether another case can use the sandbox, after removing what the last one has written.
+    pub(crate) fn reset(&self) -> bool {
+        match &self.protection {
+            Protection::Namespaces(sandbox) => sandbox.reset(),
+            Protection::Filter(_) | Protection::None => true,
+        }
+    }
+
+    fn own_file(&self, name: &str) -> PathBuf {
+        self.folder.as_ref().map(|folder| folder.path().join(name)).unwrap_or_default()
     }
 }
 
-/// Checks that this machine can make a sandbox of this kind.
-///
-/// # Errors
-/// It cannot.
-pub fn check_support(spec: &SandboxSpec) -> Result<(), SandboxError> {
-    static SUPPORT: OnceLock<Result<(), SandboxError>> = OnceLock::new();
-    SUPPORT.get_or_init(|| Sandbox::start(&SandboxLayout::default()).map(drop)).clone()?;
-    if !spec.block_devices.is_empty() {
-        mounts::any_block_device()?;
-    }
-    Ok(())
-}
+impl Protection {
+    fn start(folder: &Path, reach: &Reach) -> Result<Self, SandboxError> {
+        if reach.needs_namespaces() || reach.network == NetworkReach::Agents && agents::has_namespaces() {
+            return Self::with_namespaces(folder, reach);
+        }
+        // Only a filter can redirect one address and leave the rest of the network as it is.
+        if reach.network == NetworkReach::Host && reach.device.is_some() {
+            filtered::check_support().map_err(SandboxError::NoRedirect)?;
+            return Self::with_filter(folder, reach);
+        }
 
-/// Writes a file with its folders. One that begins with `#!` becomes a program.
-fn write_file(path: &Path, text: &str) -> io::Result<()> {
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, text)?;
-    fs::set_permissions(path, fs::Permissions::from_mode(if text.starts_with("#!") { 0o700 } else { 0o600 }))
+        let refusal = match NAMESPACE_REFUSAL.get() {
+            Some(refusal) => refusal,
+            None => match Self::with_namespaces(folder, reach) {
+                Err(SandboxError::NoNamespaces(why)) => NAMESPACE_REFUSAL.get_or_init(|| why),
+                result => return result,
+            },
+        };
+        filtered::check_support()
+            .map_err(|filter| SandboxError::NoProtection { namespaces: refusal.clone(), filter })?;
+        Self::with_filter(folder, reach)
+    }
+
+    fn with_namespaces(folder: &Path, reach: &Reach) -> Result<Self, SandboxError> {
+        Ok(Self::Namespaces(Box::new(NamespacedSandbox::start(folder, reach)?)))
+    }
+
+    fn with_filter(folder: &Path, reach: &Reach) -> Result<Self, SandboxError> {
+        Ok(Self::Filter(Box::new(FilteredSandbox::start(folder, reach)?)))
+    }
 }

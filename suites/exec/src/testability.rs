@@ -9,11 +9,12 @@ use fencelab_devices::DeviceSpec;
 use fencelab_devices::spec::SandboxSpec;
 
 use crate::agent::Agent;
+use crate::agent_sandbox;
 use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
 use crate::needs::{ModuleNeed, NEEDS, ProgramNeed};
 use crate::programs::{find_program, is_program};
-use crate::sandbox::{self, SandboxError};
+use crate::sandbox::SandboxError;
 use crate::script::{ModuleTree, ScriptText};
 use crate::{confinement, interpreter, observed, plugin, process, shebang};
 use fencelab_base::shell::shell_quote;
@@ -112,7 +113,7 @@ pub fn sandbox_for(agent: &Agent, spec: &DeviceSpec) -> Option<SandboxSpec> {
 
 /// Checks that the sandbox can be made which an agent needs for a device.
 pub fn check_sandbox(agent: &Agent, spec: &DeviceSpec) -> Result<(), SandboxError> {
-    sandbox_for(agent, spec).map_or(Ok(()), |spec| sandbox::check_support(&spec))
+    sandbox_for(agent, spec).map_or(Ok(()), |spec| agent_sandbox::check_support(&spec))
 }
 
 /// A module or a program that an agent needs and this machine lacks.

@@ -49,7 +49,7 @@ use crate::exit::AgentExit;
 use crate::interpreter::python_command;
 use crate::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
 use crate::restriction::{self, Restriction};
-use crate::sandbox_entry::SandboxId;
+use crate::sandbox::SandboxEntry;
 use crate::{lines, testability};
 
 /// The Python side, which decides what may be shared and serves the runs.
@@ -158,7 +158,7 @@ impl WarmInterpreter {
         path: &Path,
         env: BTreeMap<String, String>,
         folder: &Path,
-        sandbox: Option<SandboxId>,
+        sandbox: Option<SandboxEntry>,
     ) -> Option<WarmInterpreter> {
         match Self::try_start(path, env, folder, sandbox).await {
             Ok(warm) => Some(warm),
@@ -173,7 +173,7 @@ impl WarmInterpreter {
         path: &Path,
         env: BTreeMap<String, String>,
         folder: &Path,
-        sandbox: Option<SandboxId>,
+        sandbox: Option<SandboxEntry>,
     ) -> Result<WarmInterpreter, String> {
         if !path.is_absolute() {
             return Err("its path is relative".to_owned());
@@ -190,9 +190,9 @@ impl WarmInterpreter {
             return Err("a fork would leave out the wrapper of its interpreter".to_owned());
         }
 
+        let limit = if sandbox.is_some() { SANDBOXED_IMPORT_TIMEOUT } else { IMPORT_TIMEOUT };
         let (warm, ready) =
             Self::spawn(&words, path, env, folder, sandbox).map_err(|error| error.to_string())?;
-        let limit = if sandbox.is_some() { SANDBOXED_IMPORT_TIMEOUT } else { IMPORT_TIMEOUT };
         match timeout(limit, ready).await {
             Ok(Ok(Ok(()))) => Ok(warm),
             Ok(Ok(Err(why))) => Err(why),
@@ -209,7 +209,7 @@ impl WarmInterpreter {
         path: &Path,
         env: BTreeMap<String, String>,
         folder: &Path,
-        sandbox: Option<SandboxId>,
+        sandbox: Option<SandboxEntry>,
     ) -> io::Result<(WarmInterpreter, ReadyReceiver)> {
         let program = ProgramCall {
             path: path.to_owned(),
@@ -219,7 +219,7 @@ impl WarmInterpreter {
             sandbox,
             clock: Clock::real(),
         };
-        let mode = if sandbox.is_some() {
+        let mode = if program.sandbox.is_some() {
             format!("sandboxed {}", testability::needed_modules(path).join(" "))
         } else {
             "free".to_owned()
@@ -230,7 +230,7 @@ impl WarmInterpreter {
         };
         // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
         // the same way.
-        let mut command = process::launcher(&program, interpreter.as_ref(), true);
+        let mut command = process::launcher(&program, interpreter.as_ref(), true)?;
         command
             .args(flags)
             .args(["-c", BOOT, SERVER, &mode])
@@ -250,7 +250,7 @@ impl WarmInterpreter {
         let warm = WarmInterpreter {
             path: path.to_owned(),
             early: early_variables(&env),
-            is_sandboxed: sandbox.is_some(),
+            is_sandboxed: program.sandbox.is_some(),
             interpreter,
             control: Arc::clone(&control),
             requests,
@@ -376,7 +376,10 @@ impl Drop for KillGuard<'_> {
 /// Encodes the fields that follow the number in a run request. Returns `None` if one is not UTF-8 or contains
 /// a NUL, which no process can be given.
 fn encode_run(program: &ProgramCall) -> Option<Vec<u8>> {
-    let keeper = program.sandbox.map(|id| id.0.to_string()).unwrap_or_default();
+    let keeper = match &program.sandbox {
+        Some(entry) => entry.keeper_for_forks?.to_string(),
+        None => String::new(),
+    };
     let mut fields = vec![keeper, program.folder.to_str()?.to_owned(), program.args.len().to_string()];
     fields.extend(program.args.iter().cloned());
     for (name, value) in process::environment(program) {

@@ -15,7 +15,8 @@ use crate::tools;
 pub(crate) const PACKAGES: &[AptPackage] = &[("git", "git"), ("shellcheck", "shellcheck")];
 
 /// Build scripts compile these libraries, so they are in no target of cargo.
-const PRELOADED: [&str; 2] = ["suites/exec/preload/home.rs", "suites/drill/preload/sbd.rs"];
+const PRELOADED: [&str; 3] =
+    ["suites/exec/preload/home.rs", "suites/exec/preload/redirect.rs", "suites/drill/preload/sbd.rs"];
 const EDITION: &str = "--edition=2024";
 
 pub(crate) fn format(name: &str) -> anyhow::Result<()> {

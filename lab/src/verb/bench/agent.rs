@@ -123,6 +123,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     }
     let timings = gate.measure(&tasks, |task| task.load(&stopwatch));
 
+    crate::network::print_blocked();
     let result = AgentTimings { timings, was_stopped: plan.stop.is_requested() };
     if !result.was_stopped && summary::has_failed_row(&result.timings) {
         crate::network::print_advice();

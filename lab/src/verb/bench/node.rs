@@ -8,12 +8,12 @@ use anyhow::anyhow;
 use clap::Args;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::output;
+use crate::{address, output};
 
 /// The text below the options of `bench node --help`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  fencelab bench node --listen 10.0.0.1:7400
+  fencelab bench node --listen 10.0.0.1:7400 --expose
       Run this on each machine, with that machine's address on the network to measure.
   fencelab bench fabric --node 10.0.0.1:7400 --node 10.0.0.2:7400 --node 10.0.0.3:7400
       Then run this on any machine that can reach the nodes. `bench fabric --hosts a,b,c` does all of this for you.";
@@ -22,11 +22,14 @@ Examples:
 #[derive(Args, Debug)]
 pub(crate) struct BenchNodeArgs {
     /// The address to listen on. The transports use the same address. With port 0, the system chooses a free port.
-    ///
-    /// Any client that reaches this port can make the node send test traffic to any address. Listen only on a network whose machines you
-    /// trust.
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:0")]
     listen: SocketAddr,
+    /// Allow --listen to name an address that other machines can reach.
+    ///
+    /// The node has no login. Any client that reaches its port can make it send test traffic to any address, so listen only on a
+    /// network whose machines you trust.
+    #[arg(long)]
+    expose: bool,
     /// Take commands on standard input and answer on standard output, instead of listening. `bench fabric --hosts` uses this option.
     #[arg(long, conflicts_with = "listen")]
     stdio: bool,
@@ -85,6 +88,7 @@ pub(super) fn serve(args: &BenchNodeArgs) -> Result<ExitKind, VerbError> {
         .or_exit(ExitKind::System)?;
         return Ok(ExitKind::Success);
     }
+    address::check_listen_address(args.listen.ip(), args.expose)?;
     let cannot_listen = |error: std::io::Error| anyhow!("cannot listen on {}: {error}", args.listen);
     let listener = TcpListener::bind(args.listen).map_err(cannot_listen).or_exit(ExitKind::Network)?;
     let address = listener.local_addr().map_err(cannot_listen).or_exit(ExitKind::Network)?;

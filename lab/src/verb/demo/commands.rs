@@ -199,6 +199,7 @@ impl CommandRunner {
                 command.env_remove(name);
             }
         }
+        command.env(fencelab_exec::sandbox::OWN_AGENT_VARIABLE, "1");
         command.env("COLUMNS", output_width().to_string());
         command
     }

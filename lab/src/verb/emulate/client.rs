@@ -4,7 +4,8 @@
 use std::path::Path;
 use std::process::ExitStatus;
 
-use fencelab_exec::sandbox::{ClientLayout, ClientNetwork, ClientSandbox};
+use fencelab_exec::agent_sandbox::bundles_of;
+use fencelab_exec::sandbox::{FixedDevice, HostWatch, NetworkReach, Reach, Sandbox};
 use fencelab_exec::testability::named_programs;
 
 use super::EmulateArgs;
@@ -16,14 +17,20 @@ use crate::{authority, client_command, credentials};
 
 /// Returns a network of its own for a command that cannot know the device's port. The device has its standard
 /// ports there, and the command cannot reach a real one by mistake.
-pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<ClientSandbox>, VerbError> {
+pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<Sandbox>, VerbError> {
     let knows_place = args.client.iter().any(|word| word.contains("port}") || word.contains("{path}"));
     if args.client.is_empty() || knows_place || args.leaves_sandbox() {
         return Ok(None);
     }
-    let network = Some(ClientNetwork::default());
-    let layout = ClientLayout { programs: named_programs(&args.client), network, ..ClientLayout::default() };
-    ClientSandbox::start(&layout).map(Some).map_err(|error| {
+    let reach = Reach {
+        network: NetworkReach::Own(HostWatch::Nothing),
+        device: Some(FixedDevice::LOCAL),
+        has_all_sockets: true,
+        keeps_descriptors: true,
+        bundles: bundles_of(&named_programs(&args.client)),
+        ..Reach::of_command(false, &[])
+    };
+    Sandbox::start(&reach).map(Some).map_err(|error| {
         let words =
             format!("write {{host}} and {{port}} in the command, or give --port; without them, {error}");
         VerbError::new(ExitKind::System, words)
@@ -34,7 +41,7 @@ pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<ClientSandbox>, VerbE
 pub(super) async fn run(
     words: &[String],
     device: &EmulatedDevice,
-    sandbox: Option<&ClientSandbox>,
+    sandbox: Option<&Sandbox>,
     tools: Option<&Path>,
     signals: &mut ShutdownSignals,
 ) -> Result<ExitStatus, VerbError> {

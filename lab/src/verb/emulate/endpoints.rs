@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
-use fencelab_exec::sandbox::ClientSandbox;
+use fencelab_exec::sandbox::Sandbox;
 use fencelab_recorder::ListenLocation;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, PtyEndpoint, SharedSocket};
 
@@ -39,7 +39,7 @@ impl OpenEndpoints {
 pub(super) fn start(
     args: &EmulateArgs,
     specs: &[Arc<DeviceSpec>],
-    sandbox: Option<&ClientSandbox>,
+    sandbox: Option<&Sandbox>,
 ) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
     let login = credentials::lab();
     let mut devices = Vec::new();
@@ -108,14 +108,14 @@ pub(super) fn start(
 
 /// Serves an endpoint in the network of the command: at its standard port, unless an earlier endpoint has that.
 fn listen_inside(
-    sandbox: &ClientSandbox,
+    sandbox: &Sandbox,
     device: &DeviceHandle,
     face: usize,
     port: u16,
 ) -> std::io::Result<BoundEndpoint> {
     let listen = |port| {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        BoundEndpoint::share_in(sandbox.network(), device, face, address, &EndpointSecurity::default())
+        BoundEndpoint::share_in(&sandbox.network()?, device, face, address, &EndpointSecurity::default())
     };
     listen(port).or_else(|_| listen(0))
 }

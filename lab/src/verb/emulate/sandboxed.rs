@@ -10,7 +10,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use fencelab_devices::spec::{FaceTransport, SandboxSpec};
 use fencelab_devices::{Device, DeviceSpec, HttpFace};
-use fencelab_exec::sandbox::{self, CaseSandbox, SandboxPool, SandboxedCall};
+use fencelab_exec::agent_sandbox::{self, CaseSandbox, SandboxPool, SandboxedCall};
 use fencelab_exec::testability::{named_programs, sandbox_of_program};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, stand_in};
 use fencelab_suites::model::account::Account;
@@ -54,8 +54,8 @@ async fn serve(
     let programs: Vec<&Path> = programs.iter().map(PathBuf::as_path).collect();
     let of_programs = || programs.iter().copied().find_map(sandbox_of_program);
     let table = spec.sandbox.clone().or_else(of_programs).unwrap_or_default();
-    let sandbox =
-        sandbox::check_support(&table).and_then(|()| SandboxPool::default().lease(table, &programs, &env));
+    let sandbox = agent_sandbox::check_support(&table)
+        .and_then(|()| SandboxPool::default().lease(table, &programs, &env));
     let mut sandbox = sandbox.context("the command was not started").or_exit(ExitKind::System)?;
 
     let mut device = Device::new(Arc::clone(spec), &credentials::lab(), args.seed);
@@ -145,7 +145,7 @@ fn prepare_command(
     // The command starts in the home, where a relative path leads nowhere.
     let program: OsString =
         if program.contains('/') { std::path::absolute(program)?.into() } else { program.into() };
-    let mut command = sandbox.command(&program, home, env);
+    let mut command = sandbox.command(&program, home, env)?;
     command.args(words);
     Ok(command)
 }

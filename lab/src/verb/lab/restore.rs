@@ -107,7 +107,7 @@ pub(super) fn supervisor() -> Command {
     // This path stays valid when the program is replaced by a new release.
     let mut command = Command::new("/proc/self/exe");
     std::os::unix::process::CommandExt::arg0(&mut command, "fencelab").args(["lab", "supervise"]);
-    command.args(fencelab_exec::isolation::keeps_host_network().then_some(crate::network::HOST_NETWORK));
+    command.args(crate::network::NetworkArgs::of_agents().words());
     command
 }
 

@@ -5,10 +5,11 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use fencelab_devices::DeviceSummary;
+use fencelab_exec::agent_sandbox;
 use fencelab_exec::library;
 use fencelab_exec::programs::find_program;
 use fencelab_exec::programs::installed_agents;
-use fencelab_exec::sandbox::{self, SandboxError};
+use fencelab_exec::sandbox::SandboxError;
 use fencelab_exec::testability::{self, MissingNeed};
 use fencelab_suites::RunClock;
 use fencelab_suites::{Agent, AgentChoice, AgentVariables, Plan, builtin_names, clocks};
@@ -79,7 +80,7 @@ impl AgentRow {
             missing = testability::missing_needs(program, &AgentVariables::default());
             let usual = testability::sandbox_of_program(program);
             let error = |device: &&DeviceSummary| {
-                sandbox::check_support(device.sandbox.as_ref().or(usual.as_ref())?).err()
+                agent_sandbox::check_support(device.sandbox.as_ref().or(usual.as_ref())?).err()
             };
             // There is an error only if every device has one.
             sandbox_error =

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use fencelab_devices::Power;
 use fencelab_exec::programs::find_program;
-use fencelab_exec::{isolation, plugin};
+use fencelab_exec::{plugin, proxies};
 use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_suites::{Action, Agent, AgentUnderTest};
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
@@ -441,7 +441,7 @@ fn avoid_proxies(call: &mut CallTemplate, args: &NewArgs) {
     let is_variable = |option: &CallOption| option.form == OptionForm::Variable && option.is_fixed();
     let variables = call.options.iter().filter(|it| is_variable(it));
     let variables = Vec::from_iter(variables.map(|it| (it.name.clone(), it.value.clone())));
-    for (name, value) in isolation::proxy_changes(&variables, "127.0.0.1", args.test.has_host_network()) {
+    for (name, value) in proxies::proxy_changes(&variables, "127.0.0.1", args.test.network.host_network) {
         call.options.retain(|option| option.form != OptionForm::Variable || option.name != name);
         call.options.extend(value.map(|value| CallOption::new(OptionForm::Variable, &name, &value)));
     }

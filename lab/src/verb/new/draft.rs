@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use fencelab_devices::DeviceSpec;
-use fencelab_exec::isolation::WARNED_VARIABLE;
 use fencelab_suites::TRUST_VARIABLE;
 use fencelab_suites::{Action, shell_quote};
 
@@ -14,7 +13,6 @@ use super::agent::RealAgent;
 use super::args::NewArgs;
 use super::folder::DraftFolder;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::network::HOST_NETWORK;
 
 /// Learns the draft, unless the user has edited it and nothing new was recorded.
 pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
@@ -42,11 +40,13 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     learn.arg("--parent").arg(std::process::id().to_string());
     // A replay would take a request for another plug for a part of `off`.
     if folder.notes.surplus.is_empty() {
-        learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
+        learn.arg("--agent").arg(&agent.program).envs(args.test.variables());
         // The stored call is the one that the user has just given.
         learn.env(TRUST_VARIABLE, "1");
         learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
-        learn.args(args.test.words.iter().filter(|word| *word == HOST_NETWORK || *word == "--verbose"));
+        learn
+            .args(args.test.network.words())
+            .args(args.test.words.iter().filter(|word| *word == "--verbose"));
     }
     let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
     folder.note_learnt()?;
@@ -91,9 +91,7 @@ fn unused_name(description: &Path) -> PathBuf {
 /// password. It returns only if that fails.
 pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolder) -> VerbError {
     let mut words = vec!["test".to_owned(), as_path(&agent.program), as_path(&folder.path)];
-    if args.test.has_host_network() {
-        words.push(HOST_NETWORK.to_owned());
-    }
+    words.extend(args.test.network.words());
     if std::env::var_os("PYTHONPATH").is_some() {
         words.push("--env=PYTHONPATH".to_owned());
     }
@@ -116,13 +114,7 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
 
     let error = match std::env::current_exe() {
         Ok(program) => {
-            let further = args.test.words.iter().filter(|word| *word != HOST_NETWORK);
-            Command::new(program)
-                .args(words)
-                .args(further)
-                .env(WARNED_VARIABLE, "1")
-                .env(TRUST_VARIABLE, "1")
-                .exec()
+            Command::new(program).args(words).args(&args.test.words).env(TRUST_VARIABLE, "1").exec()
         }
         Err(error) => error,
     };

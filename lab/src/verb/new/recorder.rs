@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use fencelab_base::process::{GroupId, Signal};
 use fencelab_devices::Power;
-use fencelab_exec::isolation::WARNED_VARIABLE;
 use fencelab_suites::Action;
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
 
@@ -194,9 +193,7 @@ impl<'a> Recorder<'a> {
         if let Some(credentials) = self.args.credentials.as_ref().filter(|_| !request.has_wrong_password) {
             command.arg("--credentials").arg(credentials);
         }
-        if !self.args.test.has_host_network() {
-            command.arg("--isolate").env(WARNED_VARIABLE, "1");
-        }
+        command.args(self.args.test.network.words());
         if call.holds(AUTHORITY) {
             command.args(["--ca", &authority]);
         }

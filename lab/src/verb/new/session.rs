@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
-use fencelab_exec::isolation;
+use fencelab_exec::sandbox::agents;
 use fencelab_suites::Action;
 use fencelab_suites::draft_proof::{Observation, PowerWitness, TRIAL};
 use fencelab_transcript::{ActionMark, Transcript, review};
@@ -45,7 +45,7 @@ pub(super) fn record(
 ) -> Result<(), VerbError> {
     folder.reserve()?;
     let needs_sandbox = |route: &Route| !route.call.holds("{port}") && !route.call.holds("{path}");
-    if recorder.args.test.has_host_network()
+    if recorder.args.test.network.host_network
         && recorder.args.link != Some(LinkName::Command)
         && routes.iter().all(needs_sandbox)
     {
@@ -199,8 +199,8 @@ fn may_ignore_status(recorder: &Recorder<'_>, plan: &RecordingPlan, status: &Rec
 
 /// Returns a further line for the message about a call that has failed on the real device.
 fn network_advice(recorder: &Recorder<'_>) -> String {
-    let is_isolated = isolation::is_isolated() && recorder.args.link != Some(LinkName::Command);
-    if is_isolated { format!("\nNote that {}.", isolation::ADVICE) } else { String::new() }
+    let is_isolated = agents::is_isolated() && recorder.args.link != Some(LinkName::Command);
+    if is_isolated { format!("\nNote that {}.", agents::ADVICE) } else { String::new() }
 }
 
 /// The same order would have to restore the plug, and its exit code would be the only sign of that.

@@ -6,24 +6,22 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use fencelab_suites::AgentVariables;
 
+use crate::network::NetworkArgs;
 use crate::verb::suite_run::FINDINGS_FOLDER;
 use crate::verb::test::TestArgs;
 
-const PASSED_ON: &str = "action budget cases color env expected fail-on findings first host-network html jobs \
+const PASSED_ON: &str = "action budget cases color env expected fail-on findings first html jobs \
                          json junit lcov markdown no-expected property real-time sarif seed suite verbose";
 
 /// The options for the test, as they were typed.
 #[derive(Debug, Default)]
 pub(super) struct TestOptions {
     pub(super) words: Vec<OsString>,
+    /// The ways out of the sandbox, which the agent also has while it is recorded. They are not among the words.
+    pub(super) network: NetworkArgs,
 }
 
 impl TestOptions {
-    /// Returns whether the agent keeps the network of this machine, also while it is recorded.
-    pub(super) fn has_host_network(&self) -> bool {
-        self.words.iter().any(|word| word == crate::network::HOST_NETWORK)
-    }
-
     pub(super) fn findings_folder(&self) -> &str {
         let mut given = self.words.iter().filter_map(|word| word.to_str()?.strip_prefix("--findings="));
         given.next_back().unwrap_or(FINDINGS_FOLDER)
@@ -59,7 +57,7 @@ fn definitions() -> Vec<Arg> {
 
 impl Args for TestOptions {
     fn augment_args(command: Command) -> Command {
-        command.args(definitions())
+        NetworkArgs::augment_args(command).args(definitions())
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -75,6 +73,7 @@ impl FromArgMatches for TestOptions {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.network = NetworkArgs::from_arg_matches(matches)?;
         for arg in definitions() {
             let id = arg.get_id().as_str();
             if matches.value_source(id) != Some(ValueSource::CommandLine) {

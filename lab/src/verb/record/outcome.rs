@@ -67,7 +67,7 @@ impl EmptyRecording<'_> {
         let reason = match self.ended.and_then(exit_code) {
             _ if !self.other_hosts.is_empty() => format!(
                 "the command tried to reach {}, and never connected to the recorder at {place}; replace \
-                 the device's address in the command with {placeholders}",
+                 the device's address in the command with {placeholders}, add --host-network if that host is a service",
                 self.other_hosts.join(", ")
             ),
             Some(code) if self.has_placeholders => format!(
@@ -79,17 +79,18 @@ impl EmptyRecording<'_> {
                  the command with {placeholders}"
             ),
         };
+        if self.is_isolated {
+            let device = if place.address().is_some() { "host and port" } else { "serial port" };
+            return format!(
+                "{reason}, or set --device to the {device} that the command uses. The recorder sent \
+                 nothing to the device. If the command can reach the device in another way, such as a Unix \
+                 socket, check the power state"
+            );
+        }
         if !self.has_placeholders && place.address().is_none() {
             return format!(
                 "{reason}. If the command opened another serial port, it may have reached a real device, \
                  so check the power state"
-            );
-        }
-        if self.is_isolated {
-            return format!(
-                "{reason}, or set --device to the host and port that the command uses. The recorder sent \
-                 nothing to the device. If the command can reach the device in another way, such as a Unix \
-                 socket, check the power state"
             );
         }
         if self.has_placeholders && place.address().is_some() {
@@ -110,7 +111,7 @@ pub(super) fn check_complete(path: &Path, other_hosts: &[String]) -> Result<(), 
     let words = format!(
         "{} is incomplete: the command also tried to reach {}, which fencelab blocked. A transcript covers \
          one device, so record the commands for each device separately. If the command needs a service \
-         such as a password vault, replace the device's address in the command with {{host}} and {{port}}",
+         such as a password vault, add --host-network",
         path.display(),
         other_hosts.join(", ")
     );

@@ -52,25 +52,18 @@ impl RecordedDevice {
     pub(super) fn proxy(
         &self,
         args: &RecordArgs,
-        surroundings: &Surroundings,
+        surroundings: &mut Surroundings,
         link: DeviceLink,
         writer: RedactingWriter,
     ) -> Result<RecordingProxy, VerbError> {
         match self {
             Self::At(address) => {
-                match surroundings
+                let (socket, shown) = surroundings
                     .bind(&link, args.listen, address.socket.port())
-                    .or_exit(ExitKind::Network)?
-                {
-                    Some(socket) => RecordingProxy::start_at(
-                        socket,
-                        address.clone(),
-                        link,
-                        writer,
-                        ProxyLimits::default(),
-                    ),
-                    None => RecordingProxy::start(args.listen, address.clone(), link, writer),
-                }
+                    .or_exit(ExitKind::Network)?;
+                let proxy =
+                    RecordingProxy::start_at(socket, address.clone(), link, writer, ProxyLimits::default());
+                proxy.map(|proxy| proxy.shown_at(shown))
             }
             Self::Port(path, _) => RecordingProxy::start_serial(path, link, writer),
         }

@@ -1,45 +1,41 @@
-//! Leads a recorded command to the recorder: by placeholders, or by a network that has nothing else.
+//! Leads a recorded command to the recorder, by placeholders or by the device's own address, in a sandbox that has nothing else.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fencelab_exec::isolation;
-use fencelab_exec::sandbox::{ClientLayout, ClientNetwork, ClientSandbox};
+use fencelab_exec::agent_sandbox::bundles_of;
+use fencelab_exec::sandbox::{FixedDevice, HostWatch, NetworkReach, Reach, Sandbox};
 use fencelab_exec::testability::{named_programs, refuse_confined};
 use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, FIXED_PORT, PROXY_VARIABLES};
 use fencelab_recorder::link::LinkKind;
 use fencelab_recorder::proxy::{DeviceAddress, ProxySocket, RecordingSummary};
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, ListenLocation};
+use fencelab_serve::Network;
 use fencelab_transcript::Map;
 
 use super::RecordArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::network::avoid_proxies;
+use crate::network::{avoid_proxies, check_redirect, start_sandbox};
 use crate::protocol::LinkName;
 use crate::ssh_wrapper::SshWrapper;
-use crate::terminal::print_notice;
 use crate::{authority, client_login};
 
-/// The network and the variables of a recorded command. By default they are the user's.
+/// The sandbox and the variables of a recorded command. The default is for a recording without a command.
 #[derive(Default)]
 pub(super) struct Surroundings {
-    sandbox: Option<ClientSandbox>,
-    /// Whether the other hosts that the command tries are noted.
-    is_watched: bool,
+    reach: Reach,
+    /// On a serial line, it is made only when the recorder's terminal exists.
+    sandbox: Option<Sandbox>,
     /// The serial port that the command opens by itself, and that the recorder's terminal is to replace.
     serial_port: Option<PathBuf>,
-    /// The sandbox for that. It has the user's network.
-    serial_sandbox: Option<ClientSandbox>,
     ssh: Option<SshWrapper>,
     /// The list of the files that may hold the command's key for SSH.
     pub(super) key_list: Option<PathBuf>,
-    /// The address of the device, if it leads to the recorder in the sandbox.
-    device_address: Option<IpAddr>,
-    /// Whether the command is an agent that fencelab starts by itself, and so gets the network of agents.
-    is_agent: bool,
+    /// The address of the recorder's socket, which even a program that is not redirected can reach.
+    socket: Option<SocketAddr>,
     /// Whether the command itself names the recorder as its proxy.
     names_proxy: bool,
     /// Whether the recorder is named as the command's HTTP proxy.
@@ -50,168 +46,163 @@ pub(super) struct Surroundings {
 }
 
 impl Surroundings {
-    /// Returns those of a command that needs no sandbox.
-    pub(super) fn usual(args: &RecordArgs) -> Self {
-        Self { is_agent: args.isolate, ..Self::default() }
-    }
-
     /// Returns those of a command on a serial line.
     pub(super) fn for_serial_port(args: &RecordArgs, command: &RecordedCommand, port: &Path) -> Self {
+        let reach = usual_reach(args, args.network.host_network);
         if !args.has_usual_command() {
-            return Self::usual(args);
+            return Self { reach, ..Self::default() };
         }
         let link_fields = Map::from_iter([(FIXED_PATH.to_owned(), port.display().to_string().into())]);
         let serial_port = port.canonicalize().ok().filter(|_| !command.has_placeholder("{path}"));
-        Self { serial_port, link_fields, ..Self::usual(args) }
+        Self { reach, serial_port, link_fields, ..Self::default() }
     }
 
-    /// Isolates a command that cannot know the recorder's port, or that is known to contact other hosts.
+    /// Returns those of a command on a network, and refuses one that could get past the recorder.
     pub(super) fn new(
         args: &RecordArgs,
         command: &RecordedCommand,
         device: &DeviceAddress,
     ) -> Result<Self, VerbError> {
-        let is_tls = matches!(args.link, LinkName::Https | LinkName::Redfish | LinkName::Ribcl);
+        // An agent that is known to contact other hosts never gets the machine's network.
         let is_confined = refuse_confined(&args.command).is_err();
-        let knows_port = command.has_placeholder("{port}") || args.listen.port() != 0;
+        let is_redirected = is_confined || !command.has_placeholder("{port}") && args.listen.port() == 0;
+        let has_host_network =
+            args.network.host_network && !is_confined && (args.has_usual_command() || !is_redirected);
+        let is_tls = matches!(args.link, LinkName::Https | LinkName::Redfish | LinkName::Ribcl);
+        let is_web = matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish);
         let names_proxy =
             args.command.iter().any(|word| word.to_lowercase().contains("_proxy=http://{host}"));
-        let has_ssh = args.link == LinkName::Ssh && args.has_usual_command();
-        let ssh = has_ssh.then(SshWrapper::new).transpose().or_exit(ExitKind::System)?;
-        let named_files = || client_login::named_files(command).into_iter().map(|file| file.path);
-        let key_list =
-            ssh.as_ref().map(|ssh| ssh.list_keys(named_files())).transpose().or_exit(ExitKind::System)?;
-        if knows_port && !is_confined {
-            let link_fields = if names_proxy { fixed_address(device, true) } else { Map::new() };
-            return Ok(Self { ssh, key_list, is_tls, names_proxy, link_fields, ..Self::usual(args) });
-        }
 
-        // Without the device's address, its name and `{host}` lead to 127.0.0.1.
-        let is_indirect = device.name.is_some() || command.has_placeholder("{host}");
-        let is_remote_ipv4 = |address: &IpAddr| address.is_ipv4() && !address.is_loopback();
-        let device_address = Some(device.socket.ip())
-            .filter(|address| args.has_usual_command() && (!is_indirect || is_remote_ipv4(address)));
-        let is_watched = args.has_usual_command();
-        let replacements = ssh.as_ref().map(|ssh| ssh.replacements(device.name.as_deref(), device.socket));
-        let layout = ClientLayout {
-            programs: named_programs(&args.command),
-            network: Some(ClientNetwork { device_name: device.name.clone(), device_address, is_watched }),
-            sealed: None,
-            replacements: replacements.transpose().or_exit(ExitKind::System)?.unwrap_or_default(),
-        };
-        let sandbox = match ClientSandbox::start(&layout) {
-            Ok(sandbox) => Some(sandbox),
-            Err(error) if is_confined => {
-                let words = format!(
-                    "this agent contacts hosts other than the one it is given, so it may run only in a \
-                     sandbox: {error}"
-                );
-                return Err(VerbError::new(ExitKind::Refused, words));
-            }
-            Err(error) => {
-                print_notice(format!(
-                    "warning: the command has no {{port}}, and may reach the device without being recorded: {error}"
-                ));
-                None
-            }
-        };
-
-        let link_fields = fixed_address(device, names_proxy || !command.has_placeholder("{host}"));
-        let is_proxied = matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish);
-        Ok(Self {
-            sandbox,
-            is_watched,
-            ssh,
-            key_list,
-            device_address,
-            is_proxied,
+        let mut this = Self {
+            reach: usual_reach(args, has_host_network),
+            is_proxied: is_web && is_redirected && !has_host_network,
             is_tls,
             names_proxy,
-            link_fields,
-            ..Self::usual(args)
-        })
+            ..Self::default()
+        };
+        if is_redirected || names_proxy {
+            this.link_fields = fixed_address(device, names_proxy || !command.has_placeholder("{host}"));
+        }
+        if is_redirected {
+            this.reach.device = Some(device_inside(args, command, device));
+        }
+        if is_redirected && is_tls && !has_host_network {
+            this.reach.bundles = bundles_of(&named_programs(&args.command));
+        }
+        if args.link == LinkName::Ssh && args.has_usual_command() {
+            this.wrap_ssh(command, has_host_network).or_exit(ExitKind::System)?;
+        }
+
+        let sandbox = this.sandbox.insert(start_sandbox(&this.reach)?);
+        if is_redirected && !this.is_proxied {
+            check_redirect(sandbox, &args.command)?;
+        }
+        Ok(this)
     }
 
-    /// Returns whether the network of the command has nothing but the recorder.
-    pub(super) fn is_isolated(&self) -> bool {
-        self.sandbox.is_some() || self.is_agent && isolation::is_isolated()
+    fn wrap_ssh(&mut self, command: &RecordedCommand, has_host_network: bool) -> io::Result<()> {
+        let ssh = self.ssh.insert(SshWrapper::new(has_host_network)?);
+        self.key_list =
+            Some(ssh.list_keys(client_login::named_files(command).into_iter().map(|file| file.path))?);
+        self.reach.replacements = ssh.replacements()?;
+        Ok(())
     }
 
-    /// Binds the recorder's socket in the network of the command, unless that is ours. In a sandbox, it gets the port
-    /// of the device if `listen` has none.
+    /// Binds the recorder's socket in the network of the command. Returns it with the address at which the command finds it.
     pub(super) fn bind(
-        &self,
+        &mut self,
         link: &DeviceLink,
         listen: SocketAddr,
         device_port: u16,
-    ) -> io::Result<Option<ProxySocket>> {
-        let (network, address) = match &self.sandbox {
-            Some(sandbox) => {
-                let port = if listen.port() == 0 { device_port } else { listen.port() };
-                // On all addresses, the recorder would also pass on what is meant for a second device.
-                let address = self.device_address.unwrap_or(Ipv4Addr::LOCALHOST.into());
-                (sandbox.network().clone(), SocketAddr::new(address, port))
+    ) -> io::Result<(ProxySocket, SocketAddr)> {
+        let network = self.sandbox.as_ref().map_or_else(|| Ok(Network::default()), Sandbox::network)?;
+        let port = if listen.port() == 0 { device_port } else { listen.port() };
+        // On all addresses, the recorder would also pass on what is meant for a second device.
+        let address =
+            self.reach.device.as_ref().map_or(listen, |device| SocketAddr::new(device.address, port));
+
+        let bound = match link.kind() {
+            LinkKind::Datagrams(_) => network
+                .bind_datagrams(address)
+                .and_then(|it| Ok((it.local_addr()?, ProxySocket::Datagrams(it)))),
+            LinkKind::Streams(_) => {
+                network.listen(address).and_then(|it| Ok((it.local_addr()?, ProxySocket::Streams(it))))
             }
-            None if self.is_isolated() => (isolation::network()?, listen),
-            None => return Ok(None),
         };
-        Ok(Some(match link.kind() {
-            LinkKind::Datagrams(_) => ProxySocket::Datagrams(network.bind_datagrams(address)?),
-            LinkKind::Streams(_) => ProxySocket::Streams(network.listen(address)?),
-        }))
+        let (local, socket) = bound
+            .map_err(|error| io::Error::new(error.kind(), format!("cannot listen on {address}: {error}")))?;
+        self.socket = Some(local);
+        Ok((socket, network.shown_address(local)))
     }
 
     /// Ends the sandbox, and returns the hosts besides the device that the user's command has tried to reach.
-    pub(super) fn finish(self, summary: &RecordingSummary) -> Vec<String> {
-        let Some(sandbox) = self.sandbox.filter(|_| self.is_watched) else { return Vec::new() };
-        let hosts = sandbox.finish().unwrap_or_else(|| {
-            print_notice(
-                "warning: on this machine, fencelab cannot detect whether the command tried to reach other \
-                 hosts",
-            );
-            Vec::new()
-        });
-        hosts.iter().map(ToString::to_string).chain(summary.refused_servers.iter().cloned()).collect()
+    pub(super) fn finish(self, summary: &RecordingSummary) -> Result<Vec<String>, VerbError> {
+        let Some(sandbox) = self.sandbox else { return Ok(Vec::new()) };
+        if self.reach.network != NetworkReach::Own(HostWatch::Every) {
+            return Ok(Vec::new());
+        }
+        let blocked = sandbox.blocked().or_exit(ExitKind::Untested)?;
+        blocked.describe_paths().into_iter().for_each(crate::terminal::print_notice);
+        Ok(blocked
+            .hosts
+            .iter()
+            .map(ToString::to_string)
+            .chain(summary.refused_servers.iter().cloned())
+            .collect())
     }
 
     /// Returns the command that starts this program in these surroundings.
-    pub(super) fn keeper(&mut self, recorder: &ListenLocation) -> io::Result<Command> {
-        if let (Some(port), ListenLocation::Path(terminal)) = (&self.serial_port, recorder) {
-            let layout = ClientLayout {
-                replacements: vec![(terminal.clone(), port.clone())],
-                ..ClientLayout::default()
-            };
-            let warn = |error: &_| {
-                print_notice(format!(
-                    "warning: the command has no {{path}}, and may open the port without being recorded: {error}"
-                ));
-            };
-            self.serial_sandbox = ClientSandbox::start(&layout).inspect_err(warn).ok();
+    pub(super) fn keeper(&mut self, recorder: &ListenLocation) -> Result<Command, VerbError> {
+        if let ListenLocation::Path(terminal) = recorder {
+            self.reach.allowed.push(terminal.clone());
+            self.reach.replacements.extend(self.serial_port.clone().map(|port| (terminal.clone(), port)));
         }
+        let sandbox = self.sandbox.take().map_or_else(|| start_sandbox(&self.reach), Ok)?;
+        let mut keeper =
+            self.sandbox.insert(sandbox).command(std::env::current_exe().or_exit(ExitKind::System)?);
 
-        let program = std::env::current_exe()?;
-        let mut keeper = match self.sandbox.as_ref().or(self.serial_sandbox.as_ref()) {
-            Some(sandbox) => sandbox.command(&program),
-            None if self.is_agent => isolation::command(program),
-            None => Command::new(program),
-        };
-        if let (Some(ssh), None, Some(address)) = (&self.ssh, &self.sandbox, recorder.address()) {
-            ssh.put_on_path(&mut keeper, address.port())?;
+        if let (Some(ssh), Some(address)) = (&self.ssh, recorder.address()) {
+            let name = self.reach.device.as_ref().and_then(|device| device.name.as_deref());
+            ssh.aim_at(name, address).or_exit(ExitKind::System)?;
         }
         if self.is_tls {
-            authority::trust(&mut keeper)?;
+            authority::trust(&mut keeper).or_exit(ExitKind::System)?;
         }
-        if self.is_proxied {
-            keeper.envs(PROXY_VARIABLES.map(|name| (name, format!("http://{recorder}"))));
+        if let Some(socket) = self.socket.filter(|_| self.is_proxied) {
+            keeper.envs(PROXY_VARIABLES.map(|name| (name, format!("http://{socket}"))));
             for name in ["no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"] {
                 keeper.env_remove(name);
             }
         } else if !self.names_proxy
             && let Some(address) = recorder.address()
         {
-            avoid_proxies(&mut keeper, address.ip(), !self.is_agent);
+            let may_use_proxies = self.reach.network == NetworkReach::Host && self.reach.device.is_none();
+            avoid_proxies(&mut keeper, address.ip(), may_use_proxies);
         }
         Ok(keeper)
+    }
+}
+
+/// Returns the reach of a command before it is led to its device. The user's own command keeps its sockets, with which it may
+/// find its login. The agent of `new` has been given its login, and is held to what it will have in its test.
+fn usual_reach(args: &RecordArgs, has_host_network: bool) -> Reach {
+    let mut reach = Reach::of_command(has_host_network, &args.network.allow_socket);
+    if !args.has_usual_command() && !has_host_network {
+        reach.network = NetworkReach::Own(HostWatch::BeyondLoopback);
+    }
+    // The process that watches the command gets two pipes.
+    Reach { has_all_sockets: args.has_usual_command(), keeps_descriptors: true, ..reach }
+}
+
+/// Without the device's own address, its name and `{host}` lead to 127.0.0.1.
+fn device_inside(args: &RecordArgs, command: &RecordedCommand, device: &DeviceAddress) -> FixedDevice {
+    let is_indirect = device.name.is_some() || command.has_placeholder("{host}");
+    let address = device.socket.ip();
+    let keeps_address =
+        args.has_usual_command() && (!is_indirect || address.is_ipv4() && !address.is_loopback());
+    FixedDevice {
+        name: device.name.clone(),
+        address: if keeps_address { address } else { IpAddr::V4(Ipv4Addr::LOCALHOST) },
     }
 }
 

@@ -1,6 +1,5 @@
 //! The user's command as the client of one transcript: how it is started, and why it may have failed.
 
-use std::path::PathBuf;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -8,7 +7,7 @@ use fencelab_base::sync::lock;
 use fencelab_devices::replay::DivergenceKind;
 use fencelab_devices::spec::{FaceSpec, FaceTransport};
 use fencelab_exec::AgentExit;
-use fencelab_exec::sandbox::ClientSandbox;
+use fencelab_exec::sandbox::{NetworkReach, Reach, Sandbox};
 use fencelab_recorder::import::console::LOG_GAP;
 use fencelab_serve::{DeviceHandle, EndpointSecurity, Network};
 use fencelab_suites::replay::{ActionVerdict, ClientCommand, ClientSettings, PreparedClient, ReplayedAction};
@@ -18,7 +17,7 @@ use super::endpoint::ReplayEndpoint;
 use super::login::{self, AcceptedLogin};
 use super::login_failure::{ExpectedLogin, LoginEnd};
 use super::route::{ANY_PORT, ClientRoute};
-use super::sandbox::{self, SealedCommand};
+use super::sandbox;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::report::replay::ReplayRow;
@@ -32,8 +31,8 @@ pub(super) struct CommandText {
     pub(super) input: Option<Vec<u8>>,
     /// Whether the input holds the options of a fence agent, in which placeholders count.
     pub(super) has_piped_options: bool,
-    /// The Unix sockets outside that the command may use.
-    pub(super) allowed_sockets: Vec<PathBuf>,
+    /// What the command may reach.
+    pub(super) reach: Reach,
 }
 
 /// A command that is set up for one transcript.
@@ -59,25 +58,28 @@ impl std::fmt::Debug for TranscriptClient {
 impl TranscriptClient {
     pub(super) fn new(
         (name, transcript): (&str, &Transcript),
-        text: CommandText,
+        mut text: CommandText,
         (face, route): (Arc<dyn FaceSpec>, ClientRoute),
         login: AcceptedLogin,
         is_recorded_client: bool,
     ) -> Self {
+        sandbox::lead_to_replay(&mut text.reach, &route, face.transport(), &text.words);
+        let has_host_network = text.reach.network == NetworkReach::Host;
         let real_time = if face.transport() == FaceTransport::Serial {
             Some("the device is on a serial line")
         } else {
-            route.is_shared().then_some("other programs may connect to --listen or --port")
+            (has_host_network && route.is_shared())
+                .then_some("other programs may connect to --listen or --port")
         };
         let settings = ClientSettings {
             program: text.words.first().cloned().unwrap_or_default(),
             shown_words: text.words.iter().map(|word| login.secrets.mask(word)).collect(),
-            recorded_user: login.users.first().filter(|_| route.is_usual()).cloned(),
+            recorded_user: login.users.first().filter(|_| login.is_recorded).cloned(),
             credentials: login.credentials.clone(),
             login: login.further.clone(),
             secrets: login.secrets.clone(),
             real_time: real_time.map(str::to_owned),
-            has_host_network: route.has_host_network(),
+            has_host_network,
             is_recorded_client,
         };
         let (name, gap) = (name.to_owned(), first_gap(transcript));
@@ -102,24 +104,20 @@ impl TranscriptClient {
             ));
         }
 
-        let other_hosts = replayed.output.as_ref().and_then(|output| output.other_hosts.as_deref());
-        match other_hosts {
-            Some(hosts @ [_, ..]) if !matches!(replayed.verdict, ActionVerdict::Undecided(_)) => {
-                let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
-                row.notes.push(format!("the command also tried to reach {hosts}, which fencelab blocked"));
-            }
-            None if !self.route.has_host_network() => {
-                row.notes.push(
-                    "on this machine, fencelab cannot detect whether the command tried to reach other hosts"
-                        .to_owned(),
-                );
-            }
-            _ => {}
+        let blocked = replayed.output.as_ref().map(|output| output.blocked.clone()).unwrap_or_default();
+        if let Some(hosts) =
+            blocked.host_list().filter(|_| !matches!(replayed.verdict, ActionVerdict::Undecided(_)))
+        {
+            row.notes.push(format!(
+                "the command also tried to reach {hosts}, which fencelab blocked; if it needs a service there, add --host-network"
+            ));
         }
         let has_sent_other_request =
             replayed.run.device.as_ref().is_some_and(|device| device.has_left_recording);
         let has_failed = !replayed.run.exit.is_success() || !replayed.run.made_contact;
-        if differs && has_failed && !has_sent_other_request && !matches!(self.route, ClientRoute::Given(_)) {
+        if !blocked.channels.is_empty() {
+            row.notes.extend(blocked.describe_paths());
+        } else if differs && has_failed && !has_sent_other_request && blocked.hosts.is_empty() {
             row.notes.push(sandbox::ADVICE.to_owned());
         }
     }
@@ -149,12 +147,8 @@ impl TranscriptClient {
     }
 
     fn try_prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, VerbError> {
-        let ssh = (self.face.transport() == FaceTransport::Ssh)
-            .then(SshWrapper::new)
-            .transpose()
-            .or_exit(ExitKind::System)?;
-        let (endpoint, sandbox) = self.serve(device, ssh.as_ref())?;
-        if self.route.is_shared() {
+        let (endpoint, sandbox) = self.serve(device)?;
+        if self.settings.has_host_network && self.route.is_shared() {
             eprintln!("{}", endpoint.ready_line(&self.name));
         }
 
@@ -164,56 +158,65 @@ impl TranscriptClient {
             }
             input => input.clone(),
         };
-        let mut command = self.command(&endpoint, sandbox.as_ref(), launcher)?;
-        if let (Some(ssh), None, Some(address)) = (&ssh, &sandbox, endpoint.place.address()) {
-            ssh.put_on_path(&mut command, address.port()).or_exit(ExitKind::System)?;
-        }
+        let command = self.command(&endpoint, &sandbox, launcher)?;
         Ok(PreparedClient { command, input, endpoint: endpoint.socket, terminal: endpoint.terminal, sandbox })
     }
 
     /// Opens the endpoint of the replay, and makes the sandbox of the command around it.
-    fn serve(
-        &self,
-        device: &DeviceHandle,
-        ssh: Option<&SshWrapper>,
-    ) -> Result<(ReplayEndpoint, Option<ClientSandbox>), VerbError> {
-        let CommandText { words, allowed_sockets, .. } = &self.text;
-        let sealed =
-            SealedCommand { name: &self.name, words, route: &self.route, allowed: allowed_sockets, ssh };
+    fn serve(&self, device: &DeviceHandle) -> Result<(ReplayEndpoint, Sandbox), VerbError> {
+        let mut reach = self.text.reach.clone();
         let security = EndpointSecurity { key_login: self.login.key.clone(), ..EndpointSecurity::default() };
-        let address = match &self.route {
-            ClientRoute::Given(address) | ClientRoute::Isolated { address, .. } => *address,
-            ClientRoute::StandIns { .. } => ANY_PORT,
-            // A terminal has to exist before the sandbox can show it.
-            ClientRoute::SerialPort(_) => {
-                let endpoint = ReplayEndpoint::open(device, &Network::default(), ANY_PORT, &security)?;
-                let sandbox =
-                    sealed.start(endpoint.terminal.as_ref().map(|terminal| terminal.path.as_path()))?;
-                return Ok((endpoint, sandbox));
+        // A terminal has to exist before the sandbox can show it.
+        if self.face.transport() == FaceTransport::Serial {
+            let endpoint = ReplayEndpoint::open(device, &Network::default(), ANY_PORT, &security)?;
+            if let Some(terminal) = &endpoint.terminal {
+                sandbox::show_terminal(&mut reach, &self.route, &terminal.path);
             }
+            return Ok((endpoint, network::start_sandbox(&reach)?));
+        }
+
+        let ssh = (self.face.transport() == FaceTransport::Ssh)
+            .then(|| SshWrapper::new(self.settings.has_host_network));
+        let ssh = ssh.transpose().or_exit(ExitKind::System)?;
+        if let Some(ssh) = &ssh {
+            reach.replacements = ssh.replacements().or_exit(ExitKind::System)?;
+        }
+        let sandbox = network::start_sandbox(&reach)?;
+        if reach.device.is_some() {
+            network::check_redirect(&sandbox, &self.text.words)?;
+        }
+
+        let (address, name) = match &self.route {
+            ClientRoute::Given(address) => (*address, None),
+            ClientRoute::Redirected { address, name } => (*address, name.as_deref()),
+            ClientRoute::StandIns | ClientRoute::SerialPort(_) => (ANY_PORT, None),
         };
-        let sandbox = sealed.start(None)?;
-        let network = sandbox.as_ref().map(|sandbox| sandbox.network().clone()).unwrap_or_default();
-        Ok((ReplayEndpoint::open(device, &network, address, &security)?, sandbox))
+        let endpoint =
+            ReplayEndpoint::open(device, &sandbox.network().or_exit(ExitKind::System)?, address, &security)?;
+        if let Some(ssh) = &ssh {
+            ssh.aim_at(name, endpoint.socket.address).or_exit(ExitKind::System)?;
+        }
+        Ok((endpoint, sandbox))
     }
 
     fn command(
         &self,
         endpoint: &ReplayEndpoint,
-        sandbox: Option<&ClientSandbox>,
+        sandbox: &Sandbox,
         launcher: &[String],
     ) -> Result<Command, VerbError> {
         let (mut words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
         if !launcher.is_empty() {
             words.splice(..1, launcher.iter().cloned());
         }
-        let mut command = client_command::prepare(&words, sandbox, server, endpoint.stand_ins.as_deref())?;
-        let keeps_network = self.route.has_host_network() || sandbox.is_none();
+        let mut command =
+            client_command::prepare(&words, Some(sandbox), server, endpoint.stand_ins.as_deref())?;
+        let keeps_network = self.settings.has_host_network;
         // A command with placeholders was written for a replay, and needs none of the user's settings.
         if keeps_network || self.text.words.iter().any(|word| word.contains("{host}")) {
             client_command::hide_ssh_settings(&mut command)?;
         }
-        if let Some(server) = server.filter(|_| !keeps_network) {
+        if let Some(server) = server.filter(|_| !keeps_network || self.text.reach.device.is_some()) {
             network::avoid_proxies(&mut command, server.ip(), false);
         }
         if self.face.transport() == FaceTransport::Tls {

@@ -2,10 +2,11 @@
 //! plugs.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::{DeviceLogin, ReplayFace};
+use fencelab_exec::sandbox::FileReach;
 use fencelab_recorder::run::{CommandInput, RecordedCommand};
 use fencelab_suites::model::stored_call::is_plain_name;
 use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedAction};
@@ -18,6 +19,7 @@ use super::login::{self, AcceptedLogin};
 use super::route::{ANY_PORT, ClientRoute};
 use super::sandbox::place_in_dev;
 use crate::exit::{ExitKind, VerbError};
+use crate::network::NetworkArgs;
 use crate::report::replay::{ReplayRow, RowResult};
 use crate::serial_port;
 
@@ -29,21 +31,21 @@ const PLUG: &str = "{plug}";
 pub(crate) struct CommandArgs<'a> {
     pub(super) words: &'a [String],
     pub(super) credentials: Option<&'a Path>,
-    pub(super) allowed_sockets: &'a [PathBuf],
+    pub(super) network: &'a NetworkArgs,
     /// The address of `--listen` and `--port`.
     pub(super) listen: SocketAddr,
-    /// Whether it is replayed to one file, without a report.
-    pub(super) is_plain: bool,
+    /// Whether it runs many times, and so must leave the user's files alone.
+    pub(super) is_tested: bool,
 }
 
 impl<'a> CommandArgs<'a> {
-    /// Returns the options for a command that no other program may join.
-    pub(crate) fn sealed(
+    /// Returns the options for a command that is tested under faults.
+    pub(crate) fn for_test(
         words: &'a [String],
         credentials: Option<&'a Path>,
-        allowed_sockets: &'a [PathBuf],
+        network: &'a NetworkArgs,
     ) -> Self {
-        Self { words, credentials, allowed_sockets, listen: ANY_PORT, is_plain: false }
+        Self { words, credentials, network, listen: ANY_PORT, is_tested: true }
     }
 }
 
@@ -180,7 +182,7 @@ impl<'a> UserCommand<'a> {
                  --credentials FILE";
             return Err((RowResult::NotReplayed, why.to_owned()));
         }
-        let route = ClientRoute::choose((self.args.listen, self.args.is_plain), &self.command, link, &face);
+        let route = ClientRoute::choose(self.args.listen, &self.command, link, &face);
 
         let mut text = self.text_for(transcript).map_err(|why| (RowResult::NotReplayed, why))?;
         if let ClientRoute::SerialPort(port) = &route {
@@ -219,12 +221,11 @@ impl<'a> UserCommand<'a> {
             }
         }
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
-        Ok(CommandText {
-            words,
-            input,
-            has_piped_options,
-            allowed_sockets: self.args.allowed_sockets.to_vec(),
-        })
+        let mut reach = self.args.network.reach_of_command();
+        if self.args.is_tested {
+            reach.files = FileReach::Private;
+        }
+        Ok(CommandText { words, input, has_piped_options, reach })
     }
 }
 

@@ -16,6 +16,7 @@ use super::command::{self, UserCommand};
 use super::files::{self, FolderContents, FoundTranscript};
 use super::speed::{FolderSpeed, FolderSpeedArgs};
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::network::NetworkArgs;
 use crate::progress::SuiteProgressBar;
 use crate::report::publish::VerbResult;
 use crate::report::replay::{ReplayReport, ReplayRow, RowResult};
@@ -44,12 +45,15 @@ pub(super) struct FolderArgs {
 }
 
 impl FolderArgs {
+    pub(super) fn network(&self) -> &NetworkArgs {
+        &self.given.network
+    }
+
     /// Returns whether an option is about the call of an agent.
     pub(super) fn is_for_agents(&self) -> bool {
         !self.agent.is_empty()
             || !self.given.option.is_empty()
             || !self.given.env.is_empty()
-            || self.given.network.host_network
             || self.speed.against.is_some()
     }
 
@@ -146,6 +150,7 @@ fn replay_all(
         scratch.reap();
     });
     bar.end();
+    crate::network::print_blocked();
     results
 }
 

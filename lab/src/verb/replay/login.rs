@@ -35,6 +35,8 @@ pub(super) struct AcceptedLogin {
     /// How a message names the password, which it shows only if that is the published one.
     pub(super) password_name: String,
     pub(super) secrets: SecretScan,
+    /// Whether the command logs in as the recorded user, and not as the lab's.
+    pub(super) is_recorded: bool,
 }
 
 impl AcceptedLogin {
@@ -56,9 +58,14 @@ impl AcceptedLogin {
 
         // A command with placeholders was written for the lab's login, unless it names the real user.
         let is_demanded = given.is_some() || variable(LAB_PASSWORD).is_some();
-        let keeps_login = is_usual || users.iter().any(|user| *user != lab.user && names_user(command, user));
         let noted = LoginSource::of(&transcript.header.link);
         let found = FoundLogins::find(command, protocol);
+        let own_user =
+            given.or(found.choose(noted.as_ref()).map(|chosen| &chosen.login)).and_then(|it| it.get("user"));
+        let real_users = || users.iter().filter(|user| **user != lab.user);
+        let is_named = real_users().any(|user| names_user(command, user));
+        let is_usual = is_usual || !is_named && real_users().any(|user| Some(user.as_str()) == own_user);
+        let keeps_login = is_usual || is_named;
         let (own, source) = match (given, found.choose(noted.as_ref())) {
             (Some(given), _) => (given.clone(), LoginSource::Credentials),
             (None, Some(chosen)) if is_usual => (chosen.login.clone(), chosen.source.clone()),
@@ -97,6 +104,7 @@ impl AcceptedLogin {
                 noted.as_ref().filter(|_| is_usual),
                 &credentials,
             ),
+            is_recorded: keeps_login,
             secrets,
             credentials,
             users,

@@ -13,21 +13,20 @@ pub(super) const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOC
 /// The way from a command to its replay.
 #[derive(Clone, Debug)]
 pub(super) enum ClientRoute {
-    /// It is told where the replay is, and keeps the user's network.
+    /// It is told where the replay is.
     Given(SocketAddr),
-    /// It has a network of its own, in which this address and this name lead to the replay.
-    Isolated { address: SocketAddr, name: Option<String> },
-    /// It is sealed off, because it may start other programs than the recorded ones. If that `is_optional`, a machine
-    /// without user namespaces runs the command with a warning.
-    StandIns { is_optional: bool },
+    /// This address and this name of the real device lead to the replay.
+    Redirected { address: SocketAddr, name: Option<String> },
+    /// It finds the stand-ins for the recorded programs on its `PATH`.
+    StandIns,
     /// The terminal of the replay takes the place of the serial port. Not every transcript knows that port.
     SerialPort(Option<String>),
 }
 
 impl ClientRoute {
-    /// `given` is the address of `--listen` and `--port`. `is_plain` says that one file is replayed without a report.
+    /// `given` is the address of `--listen` and `--port`.
     pub(super) fn choose(
-        (given, is_plain): (SocketAddr, bool),
+        given: SocketAddr,
         command: &RecordedCommand,
         link: &LinkInfo,
         face: &dyn FaceSpec,
@@ -45,7 +44,7 @@ impl ClientRoute {
             if is_for_others(given) || command.has_placeholder("{stand-ins}") {
                 return Self::Given(given);
             }
-            return Self::StandIns { is_optional: is_plain };
+            return Self::StandIns;
         }
 
         let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
@@ -61,19 +60,18 @@ impl ClientRoute {
         };
         let name = host.filter(|host| address.is_none() && is_host_name(host)).map(str::to_owned);
         let port = if given.port() == 0 { face.default_port() } else { given.port() };
-        Self::Isolated { address: SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port), name }
+        Self::Redirected {
+            address: SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port),
+            name,
+        }
     }
 
     /// Returns whether the command was written for the real device, and so has the login of that.
     pub(super) fn is_usual(&self) -> bool {
-        !matches!(self, Self::Given(_) | Self::StandIns { .. })
+        !matches!(self, Self::Given(_) | Self::StandIns)
     }
 
-    pub(super) fn has_host_network(&self) -> bool {
-        matches!(self, Self::Given(_))
-    }
-
-    /// Returns whether programs that the command has not started may connect.
+    /// Returns whether the user has chosen where the replay listens, which with the machine's network lets others connect.
     pub(super) fn is_shared(&self) -> bool {
         matches!(self, Self::Given(address) if is_for_others(*address))
     }
@@ -82,16 +80,16 @@ impl ClientRoute {
     pub(super) fn advice(&self, face: &dyn FaceSpec) -> String {
         let placeholders = "put {host} and {port} in the command";
         match self {
-            Self::Given(_) | Self::StandIns { .. } if !face.programs().is_empty() => {
+            Self::Given(_) | Self::StandIns if !face.programs().is_empty() => {
                 "replace the program's path in the command with {stand-ins}/NAME".to_owned()
             }
             Self::Given(_) if face.line().is_none() => {
                 format!("{placeholders} in place of the device's address")
             }
-            Self::Given(_) | Self::StandIns { .. } | Self::SerialPort(_) => {
+            Self::Given(_) | Self::StandIns | Self::SerialPort(_) => {
                 "the command's own output may show why".to_owned()
             }
-            Self::Isolated { address, name } => {
+            Self::Redirected { address, name } => {
                 let place =
                     name.as_ref().map_or(address.to_string(), |name| format!("{name}:{}", address.port()));
                 format!("the command can reach only {place}, so use that address, or {placeholders}")

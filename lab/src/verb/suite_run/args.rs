@@ -12,7 +12,7 @@ use fencelab_suites::{Action, AgentChoice, AgentError, AgentVariables, Plan, Pro
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::network::{HOST_NETWORK, NetworkArgs};
+use crate::network::NetworkArgs;
 use crate::output;
 use crate::report::publish::ReportOptions;
 use crate::terminal::ColorChoice;
@@ -182,9 +182,7 @@ impl SearchArgs {
         if self.real_time {
             plan.again.push(String::from("--real-time"));
         }
-        if self.given.network.host_network {
-            plan.again.push(HOST_NETWORK.to_owned());
-        }
+        plan.again.extend(self.given.network.words());
     }
 
     /// Refuses a folder for findings that cannot be written, before any work is done.

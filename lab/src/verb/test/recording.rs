@@ -32,18 +32,15 @@ pub(crate) struct RecordedCommandArgs {
     /// A file with the login that the command uses, as for `record`. It is needed only if fencelab does not find the login.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
-    /// Let the command use this Unix socket or named pipe, as for `replay`. May be repeated.
-    #[arg(long, value_name = "PATH", requires = "command")]
-    allow_socket: Vec<PathBuf>,
     /// A script or playbook to test in place of an agent. Name its recording, or a folder of recordings, in place of a device.
     ///
-    /// The command runs unchanged, some hundred times, in the same sandbox as in a replay.
+    /// The command runs unchanged, some hundred times, in the same sandbox as in a replay. Its changes to files are discarded.
     #[arg(
         last = true,
         value_name = "COMMAND",
         conflicts_with_all = [
             "agent", "device", "suite", "plug", "impostor", "by_name", "argv", "service", "call", "login", "option", "env",
-            "host_network", "changed", "against", "install_modules", "journal", "lab",
+            "changed", "against", "install_modules", "journal", "lab",
         ]
     )]
     pub(super) command: Vec<String>,
@@ -64,7 +61,7 @@ struct RecordedGoal {
 
 /// Turns a plan into that for the command.
 pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
-    let RecordedCommandArgs { credentials, allow_socket, command: words } = &args.recorded;
+    let RecordedCommandArgs { credentials, command: words } = &args.recorded;
     let [path] = args.devices.as_slice() else {
         let words =
             "name one recording or one folder before `--`, as in `fencelab test off.jsonl -- ./power.sh off`";
@@ -73,7 +70,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     refuse_confined(words).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     let folder = scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
 
-    let command_args = CommandArgs::sealed(words, credentials.as_deref(), allow_socket);
+    let command_args = CommandArgs::for_test(words, credentials.as_deref(), &args.search.given.network);
     let chosen = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
     let goal = RecordedGoal::read(&chosen.recording, &chosen.all, path)?;
     let mut devices = RecordedDevices::new(
@@ -86,7 +83,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let mut command = TestedCommand::new(chosen.client.clone(), chosen.recording.transcript.clone());
 
     let mut first_failure = None;
-    let (spec, plug, took) = loop {
+    let (spec, plug, took, problems) = loop {
         let Some(spec) = devices.next() else {
             return Err(first_failure.unwrap_or_else(|| devices.explain_lack(path, words)));
         };
@@ -94,7 +91,9 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
         let run = command.try_on(&spec, goal.start, &plan.stop).map_err(|why| chosen.client.failure(&why))?;
         check_other_hosts(&run)?;
         match run.plug {
-            Some(plug) if run.exit.is_success() => break (spec, plug, begun.elapsed()),
+            Some(plug) if run.exit.is_success() => {
+                break (spec, plug, begun.elapsed(), run.output.blocked.describe_paths());
+            }
             _ => drop(first_failure.get_or_insert_with(|| explain_failure(&command, &run, path))),
         }
     };
@@ -110,6 +109,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
             goal.start
         ));
     }
+    problems.into_iter().for_each(print_notice);
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
         let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(
@@ -124,10 +124,8 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
         vec![Arc::new(command.into_subject(&script_of(words), (goal.action, plug), goal.promise))];
     plan.suites = vec![Suite::Properties];
     plan.concurrency = 1;
-    let files = credentials.iter().map(|file| ("--credentials", file));
-    for (option, file) in files.chain(allow_socket.iter().map(|socket| ("--allow-socket", socket))) {
-        plan.again.extend([option.to_owned(), file.display().to_string()]);
-    }
+    plan.again
+        .extend(credentials.iter().flat_map(|file| ["--credentials".to_owned(), file.display().to_string()]));
     Ok(())
 }
 
@@ -187,13 +185,9 @@ impl RecordedGoal {
 }
 
 fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
-    let hosts = Vec::from_iter(run.output.other_hosts.iter().flatten().map(ToString::to_string));
-    if hosts.is_empty() {
-        return Ok(());
-    }
+    let Some(hosts) = run.output.blocked.host_list() else { return Ok(()) };
     let words = format!(
-        "the command was not tested, because it also tries to reach {}. A recording covers one device, so test the commands for each device separately",
-        hosts.join(", ")
+        "the command was not tested, because it also tries to reach {hosts}. If that is a second device, test each device separately. If it is a service such as a vault, add --host-network"
     );
     Err(VerbError::new(ExitKind::Untested, words))
 }
@@ -209,10 +203,18 @@ fn explain_failure(command: &TestedCommand, run: &HealthyRun, path: &str) -> Ver
     let quote = last_line
         .map(|line| format!(" Its last message was: {}", harmless(&command.mask(line))))
         .unwrap_or_default();
+    let blocked = run.output.blocked.describe_paths();
+    if !blocked.is_empty() {
+        let words = format!(
+            "the command was not tested, because {what} on a healthy device: {}.{quote}",
+            blocked.join("; ")
+        );
+        return VerbError::new(ExitKind::Untested, words);
+    }
     let words = format!(
         "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
          `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \
-         --credentials FILE.{quote}",
+         --credentials FILE. If it needs a Unix socket, add --allow-socket PATH.{quote}",
         shell_quote(path)
     );
     VerbError::new(ExitKind::Untested, words)

@@ -4,7 +4,7 @@ use core::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
 use core::sync::atomic::AtomicPtr;
 use core::sync::atomic::Ordering::Relaxed;
 
-use crate::page::Obstacle;
+use crate::page::{OWN_OPEN_MODE, Obstacle};
 
 pub(crate) const EINTR: c_int = 4;
 pub(crate) const EAGAIN: c_int = 11;
@@ -140,8 +140,9 @@ pub(crate) fn require_libraries() {
 /// # Safety
 /// The path is a C string.
 pub(crate) unsafe fn openat(folder: c_int, path: *const c_char, flags: c_int) -> c_int {
+    let (folder, flags, mode) = (folder as usize, flags as usize, OWN_OPEN_MODE as usize);
     // SAFETY: the caller's promise.
-    unsafe { original::syscall(SYS_OPENAT, folder as usize, path as usize, flags as usize, 0, 0, 0) as c_int }
+    unsafe { original::syscall(SYS_OPENAT, folder, path as usize, flags, mode, 0, 0) as c_int }
 }
 
 /// Does the same in the working folder.

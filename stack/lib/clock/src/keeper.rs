@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use crate::page::{FAR_FUTURE, NEVER, Obstacle, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
 use crate::state::ClockState;
 use crate::threads::{self, KernelWait, Thread, ThreadState};
-use crate::{ProgramName, Ungoverned, alarms, starts, terminals};
+use crate::{ProgramName, Ungoverned, alarms, filters, starts, terminals};
 
 /// The pause between two looks while a program is about to sleep, and the number of such pauses.
 const SHORT_PAUSE: Duration = Duration::from_micros(20);
@@ -313,6 +313,7 @@ impl<'a> ClockKeeper<'a> {
         let is_at_rest = self.state.holds.load(SeqCst) == 0
             && !starts::is_any_under_way()
             && !has_queued_packets()?
+            && !filters::has_open_question()
             && states.iter().all(is_unchanged)
             && !self.state.processes().read_events(&self.state.page, true);
         // An unknown wait matters only if the clock would jump past it.

@@ -7,6 +7,7 @@
 mod alarms;
 mod clock;
 mod files;
+mod filters;
 mod install;
 mod keeper;
 mod name;
@@ -19,6 +20,7 @@ mod threads;
 
 pub use clock::{Clock, VirtualTime};
 pub use files::ClockLibrary;
+pub use filters::{CallFilter, watch_filter};
 pub use name::ProgramName;
 pub use starts::start_program;
 
@@ -27,6 +29,9 @@ pub const CLOCK_VARIABLE: &str = match page::PAGE_VARIABLE.to_str() {
     Ok(name) => name,
     Err(_) => unreachable!(),
 };
+
+/// The mode by which a seccomp filter recognises the files that the preloaded library opens for itself.
+pub const OWN_OPEN_MODE: u32 = page::OWN_OPEN_MODE;
 
 /// The reason why programs have to run in real time.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd, thiserror::Error)]

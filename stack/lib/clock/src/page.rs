@@ -20,6 +20,9 @@ use core::sync::atomic::{AtomicI32, AtomicI64, AtomicU8, AtomicU32, AtomicU64};
 pub(crate) const WAKE_SIGNAL: i32 = 62;
 /// The variable that holds the path of the page.
 pub(crate) const PAGE_VARIABLE: &core::ffi::CStr = c"FENCELAB_CLOCK";
+/// The mode with which the library opens files. The kernel ignores it, because no file is created, and a sandbox's filter
+/// lets such a call pass without a question.
+pub(crate) const OWN_OPEN_MODE: u32 = 0xc10c_0000;
 /// The deadline of a wait that has none.
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds that are added to each wait, because a program may rely on the clock being past its deadline afterwards.

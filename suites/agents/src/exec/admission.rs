@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use fencelab_devices::DeviceSpec;
+use fencelab_exec::agent_sandbox::{self, StoredParts};
 use fencelab_exec::restriction::VARIABLE_PREFIX;
-use fencelab_exec::sandbox::{self, StoredParts};
 
 use crate::model::agent::Agent;
 use crate::model::environment::AgentVariables;
@@ -90,7 +90,7 @@ impl Admission<'_> {
             folder: self.spec.folder.directory().map(ToOwned::to_owned),
         };
         let confirm = how_to_confirm(&values);
-        sandbox::restrict(self.agent, environment, &stored).map_err(|error| {
+        agent_sandbox::restrict(self.agent, environment, &stored).map_err(|error| {
             format!("the stored call is not plain, so {error}. If you trust the file, {confirm}")
         })?;
         if environment.writable_folder().is_some() {

@@ -39,12 +39,13 @@ use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentResult};
 use crate::model::time_limits::TimeLimits;
 use crate::model::value_form::ValueForm;
+use fencelab_exec::agent_sandbox::{self, CaseSandbox, SandboxPool, SandboxedCall};
 use fencelab_exec::home::{HomeLibrary, PRELOAD_VARIABLE};
 use fencelab_exec::process::{self, ProcessOutput, ProgramCall};
-use fencelab_exec::sandbox::{CaseSandbox, SandboxPool, SandboxedCall};
+use fencelab_exec::sandbox::{Sandbox, agents};
 use fencelab_exec::trust::CA_VARIABLES;
 use fencelab_exec::warm::WarmAgents;
-use fencelab_exec::{isolation, programs, testability};
+use fencelab_exec::{programs, proxies, testability};
 
 /// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
@@ -336,7 +337,7 @@ impl AgentRunner {
         shown_env.extend(protocol.variables(&case));
         let mut shown = call.to_redacted_call(&subject.agent.argument(), &shown_env, &hidden);
         call.fill_secrets(&subject.environment);
-        let _terminal =
+        let terminal =
             self.fill_recorded_call(job, folder, time, sandbox_values.as_ref(), &mut call, &mut env)?;
         if job.sandbox.is_some() {
             // A reader may paste the command, which must not start the agent outside a sandbox.
@@ -408,12 +409,19 @@ impl AgentRunner {
                 if let Some(agent) = followed {
                     agent.prepare(folder, &mut env, job.case.forced)?;
                 }
+                let for_terminal =
+                    terminal.as_ref().map(|it| agent_sandbox::with_terminal(path, &env, &it.path));
+                let for_terminal = for_terminal.transpose().map_err(io::Error::other)?;
+                let entry = job
+                    .sandbox
+                    .map(|sandbox| &sandbox.entry)
+                    .or(for_terminal.as_ref().and_then(Sandbox::entry));
                 let program = ProgramCall {
                     path: path.clone(),
                     args: call.args,
                     env,
                     folder: folder.to_owned(),
-                    sandbox: job.sandbox.map(|sandbox| sandbox.id),
+                    sandbox: entry.cloned(),
                     clock: time.clock().clone(),
                 };
                 let start_mode = if job.watches_tools { StartMode::Traced } else { start_mode };
@@ -511,7 +519,7 @@ fn next_run_name() -> String {
 /// Changes the user's variables so that the traffic for the device goes to no proxy.
 fn avoid_proxies(env: &mut BTreeMap<String, String>, host: &str) {
     let variables = Vec::from_iter(env.clone());
-    for (name, value) in isolation::proxy_changes(&variables, host, isolation::keeps_host_network()) {
+    for (name, value) in proxies::proxy_changes(&variables, host, agents::openings().has_host_network) {
         match value {
             Some(value) => env.insert(name, value),
             None => env.remove(&name),

@@ -18,7 +18,7 @@ use fencelab_devices::{Credentials, Device, DeviceSpec};
 use fencelab_exec::home::PRELOAD_VARIABLE;
 use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
-use fencelab_exec::sandbox::{ClientSandbox, OtherHost};
+use fencelab_exec::sandbox::{BlockedAttempts, Sandbox};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
@@ -95,7 +95,7 @@ pub struct PreparedClient {
     /// The terminal of a serial line.
     pub terminal: Option<PtyEndpoint>,
     /// The sandbox in which the command runs.
-    pub sandbox: Option<ClientSandbox>,
+    pub sandbox: Sandbox,
 }
 
 /// What only the run of a command has. The outputs may hold secrets, so they belong in no report.
@@ -109,8 +109,8 @@ pub struct ClientOutput {
     pub is_cut: bool,
     /// Whether it has left before an answer was due.
     pub was_impatient: bool,
-    /// The hosts besides the replay that it has tried to reach, or `None` if that was not watched.
-    pub other_hosts: Option<Vec<OtherHost>>,
+    /// What its sandbox has kept it from.
+    pub blocked: BlockedAttempts,
     /// Whether it ran without the input that a person or another program may have given it.
     pub(crate) lacked_input: bool,
     /// The login that it has sent in the clear.
@@ -204,7 +204,7 @@ impl ClientRunner<'_> {
             } else if !time.clock().is_virtual() {
                 await_last_input(&endpoint).await;
             }
-            output.other_hosts = sandbox.and_then(ClientSandbox::finish);
+            output.blocked = sandbox.blocked()?;
 
             let seen = endpoint.with(|device, now| {
                 forward_commands(device, &mut neighbour);
@@ -325,7 +325,7 @@ impl ClientRunner<'_> {
             stderr,
             is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
-            other_hosts: None,
+            blocked: BlockedAttempts::default(),
             shown_login: None,
             lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
         };

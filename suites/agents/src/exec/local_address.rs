@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::spec::FaceTransport;
-use fencelab_exec::isolation;
+use fencelab_exec::sandbox::agents;
 use tokio::net::TcpSocket;
 
 use super::local_network;
@@ -46,7 +46,7 @@ pub(crate) fn obstacle(
         }
         AddressForm::WithPort => {}
     }
-    if isolation::is_isolated() {
+    if agents::is_isolated() {
         return None;
     }
 
@@ -134,10 +134,7 @@ pub(crate) fn reserve_port(form: Option<AddressForm>, target: SocketAddr) -> io:
         return Ok(None);
     }
     let address = SocketAddr::from((Ipv6Addr::LOCALHOST, target.port()));
-    match isolation::network()?
-        .stream_socket(address)
-        .and_then(|socket| socket.bind(address).map(|()| socket))
-    {
+    match agents::network()?.bind_stream(address) {
         Ok(socket) => Ok(Some(socket)),
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
         // Without IPv6, nobody can listen there.

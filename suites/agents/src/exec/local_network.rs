@@ -5,7 +5,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs};
 use std::time::Duration;
 
-use fencelab_exec::isolation;
+use fencelab_exec::sandbox::agents;
 
 use crate::model::call_detail::AddressForm;
 
@@ -14,7 +14,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tries whether a connection or a datagram reaches a socket of our own at a loopback address.
 pub(super) fn probe(address: IpAddr, is_stream: bool) -> io::Result<()> {
-    let network = isolation::network()?;
+    let network = agents::network()?;
     if is_stream {
         let listener = network.listen((address, 0).into())?;
         return network.connect_within(listener.local_addr()?, PROBE_TIMEOUT).map(drop);
@@ -34,9 +34,9 @@ pub(super) fn resolves_to_loopback(name: &str) -> bool {
 /// Returns why a sound agent may send nothing to an address of this form, although the address works.
 ///
 /// ipmitool, and each program that resolves with `AI_ADDRCONFIG`, uses an address family only if the machine
-/// has more than the loopback address of that family. An isolated network always has.
+/// has more than the loopback address of that family. A network namespace of agents always has.
 pub(super) fn gap(form: AddressForm) -> Option<&'static str> {
-    if isolation::is_isolated() {
+    if agents::is_isolated() && agents::has_namespaces() {
         return None;
     }
 

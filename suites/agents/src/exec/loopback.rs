@@ -32,8 +32,9 @@ use crate::model::case_runs::{EarlierRuns, PlayedCase, RequiredRuns, RunClock};
 use crate::model::connection::{ConnectionDetails, playable, without};
 use crate::model::run::AgentRun;
 use fencelab_base::sync::lock;
-use fencelab_exec::sandbox::CaseSandbox;
-use fencelab_exec::{isolation, testability};
+use fencelab_exec::agent_sandbox::CaseSandbox;
+use fencelab_exec::sandbox::agents;
+use fencelab_exec::testability;
 
 /// The number of runs when a case is repeated.
 const REPETITIONS: u32 = 7;
@@ -159,7 +160,7 @@ impl ProcessEnvironment {
                 )?;
                 return Ok((served, other, None));
             }
-            let network = isolation::network()?;
+            let network = agents::network()?;
             let served =
                 BoundEndpoint::share_in(&network, target, face, SocketAddr::new(address, 0), security)?;
             let next = SocketAddr::new(next, served.address.port());

@@ -31,7 +31,8 @@ use crate::model::case::Case;
 use crate::model::connection::{ConnectionDetails, ConnectionFacts};
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentRun};
-use fencelab_exec::sandbox::CaseSandbox;
+use fencelab_exec::agent_sandbox::CaseSandbox;
+use fencelab_exec::sandbox::agents;
 
 /// The reason why a run has no result.
 #[derive(Debug)]
@@ -219,7 +220,7 @@ impl<'a> CaseRack<'a> {
                 ClientFailure::NotRun(why) => io::Error::other(why).into(),
             })?;
         history.note(&run);
-        command.note_other_hosts(&output);
+        command.note_blocked(&output.blocked);
         self.remember(key, &run, known);
         Ok(runner.masked(run))
     }
@@ -237,7 +238,7 @@ impl<'a> CaseRack<'a> {
             // The agent may know its device by the port, so it is the device that moves to another one.
             let BoundEndpoint { address, ref device, face, .. } = served.target;
             let elsewhere = SocketAddr::new(address.ip(), 0);
-            let (network, security) = (fencelab_exec::isolation::network()?, EndpointSecurity::default());
+            let (network, security) = (agents::network()?, EndpointSecurity::default());
             served.target = served
                 .time
                 .block_on(async { BoundEndpoint::share_in(&network, device, face, elsewhere, &security) })?;
@@ -338,7 +339,8 @@ impl<'a> CaseRack<'a> {
         let intended = self.executor.spec();
         let usual = intended.faces.get(protocol::for_device(intended).face(intended, &self.case.options));
         let port = usual.map_or(0, |face| face.default_port());
-        let is_required = self.case.details.connect_failure().is_some_and(ConnectFailure::needs_sandbox);
+        let is_required = self.case.details.connect_failure().is_some_and(ConnectFailure::needs_sandbox)
+            && !agents::is_isolated();
         let mut sandbox = processes.caller.lease_sandbox(self.executor.subject(), intended, is_required)?;
         let (target, neighbour, _reserved) = time.block_on(async {
             if self.executor.subject().metadata.takes_serial_line() {

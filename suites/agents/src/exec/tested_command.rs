@@ -1,11 +1,11 @@
 //! A user's own command as the subject of a search. It takes the place of an agent, and runs as it does in a replay.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::{Credentials, DeviceSpec, Power};
+use fencelab_exec::sandbox::BlockedAttempts;
 use fencelab_transcript::Transcript;
 use fencelab_transcript::redact::Redactor;
 
@@ -39,8 +39,10 @@ pub struct TestedCommand {
     recording: Transcript,
     /// Each device that was asked for, with its copy that accepts the recorded login.
     devices: Mutex<Vec<[Arc<DeviceSpec>; 2]>>,
-    /// The hosts besides its device that the command has tried to reach in any case.
-    other_hosts: Mutex<BTreeSet<String>>,
+    /// What the sandbox has blocked in any case.
+    blocked: Mutex<BlockedAttempts>,
+    /// What it has blocked on a healthy device, where the command works anyway.
+    blocked_when_healthy: BlockedAttempts,
 }
 
 /// How long the runs of a command have taken.
@@ -57,7 +59,7 @@ pub struct HealthyRun {
     pub exit: AgentExit,
     /// The plug of its first power command that the device has accepted.
     pub plug: Option<String>,
-    /// Its output, and the other hosts that it has tried.
+    /// Its output, and what its sandbox has blocked.
     pub output: ClientOutput,
 }
 
@@ -76,7 +78,8 @@ impl TestedCommand {
             history: Mutex::default(),
             recording,
             devices: Mutex::default(),
-            other_hosts: Mutex::default(),
+            blocked: Mutex::default(),
+            blocked_when_healthy: BlockedAttempts::default(),
         }
     }
 
@@ -91,13 +94,13 @@ impl TestedCommand {
         copy
     }
 
-    pub(crate) fn note_other_hosts(&self, output: &ClientOutput) {
-        lock(&self.other_hosts).extend(output.other_hosts.iter().flatten().map(ToString::to_string));
+    pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) {
+        lock(&self.blocked).add_new(attempts, &self.blocked_when_healthy);
     }
 
-    /// Returns the hosts besides its device that the command has tried to reach. The sandbox has refused them.
-    pub(crate) fn other_hosts(&self) -> Vec<String> {
-        lock(&self.other_hosts).iter().cloned().collect()
+    /// Returns what the sandbox has blocked only under faults. Nothing shows what the command would have done otherwise.
+    pub(crate) fn blocked_under_faults(&self) -> BlockedAttempts {
+        lock(&self.blocked).clone()
     }
 
     /// Runs the command once, on a device whose plugs all have this power. If the command shows a login that fencelab
@@ -121,6 +124,7 @@ impl TestedCommand {
             self.credentials = shown;
             (run, output) = self.run_alone(&spec, stop)?;
         }
+        self.blocked_when_healthy = output.blocked.clone();
         let plug =
             run.device.as_ref().and_then(|device| device.orders.first()).map(|order| order.plug.clone());
         Ok(HealthyRun { exit: run.exit, plug, output })
@@ -192,7 +196,7 @@ impl TestedCommand {
         Account { user: self.credentials.user.clone(), password: self.credentials.password.clone() }
     }
 
-    /// Waits until no other run of the command is under way. All runs share the user's files, such as a lock file.
+    /// Waits until no other run of the command is under way. Each run may lower the time limit of the next.
     pub(crate) fn wait_for_turn(&self) -> MutexGuard<'_, RunHistory> {
         lock(&self.history)
     }

@@ -41,15 +41,21 @@ impl Report {
 /// Adds the missing recordings to a report whose cells have no verdicts yet.
 pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
-        let hosts = command.other_hosts();
-        if !hosts.is_empty() {
+        let blocked = command.blocked_under_faults();
+        if let Some(hosts) = blocked.host_list() {
             let message = format!(
-                "under some faults, the command also tried to reach {}, which the sandbox refused. fencelab did not \
-                 test what the command does when that host answers. Split the command by device, and test each part separately",
-                hosts.join(", ")
+                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. If that is a \
+                 second device, test each device separately. If it is a service such as a vault, add --host-network"
             );
-            report
-                .add_trouble(UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.join(" ")));
+            report.add_trouble(
+                UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),
+            );
+        }
+        for problem in blocked.describe_paths() {
+            report.add_trouble(UntestedPart::new(
+                UntestedReason::Other,
+                format!("under some faults, {problem}"),
+            ));
         }
     }
     for coverage in &mut report.coverage {

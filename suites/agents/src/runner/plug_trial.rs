@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use fencelab_devices::replay::SentRequest;
 use fencelab_devices::{DeviceSpec, Power};
-use fencelab_exec::isolation;
+use fencelab_exec::sandbox::agents;
 use fencelab_learn::NamedTranscript;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
@@ -48,7 +48,7 @@ pub(super) enum TrialResult {
 /// send that command to a real device that it knows by itself.
 #[must_use]
 pub fn is_harmless() -> bool {
-    !isolation::keeps_host_network() && !isolation::is_unavailable()
+    !agents::openings().has_host_network
 }
 
 /// Returns `None` if the draft names no second plug, or if the calls show nothing.

@@ -21,7 +21,7 @@ use crate::model::origin::OmittedAgents;
 use crate::model::protocol;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::search::plan::Plan;
-use fencelab_exec::sandbox;
+use fencelab_exec::agent_sandbox;
 use fencelab_exec::testability::{self, MissingNeed};
 
 /// One agent on one device, with the extent to which it is tested.
@@ -216,8 +216,10 @@ fn load_versions(
     spec: Option<&DeviceSpec>,
 ) -> Result<AgentUnderTest, LoadFailure> {
     if is_sandboxed {
-        sandbox::check_support(&SandboxSpec::default())
-            .map_err(|error| LoadFailure::Machine(error.to_string()))?;
+        agent_sandbox::check_support(
+            &spec.and_then(|spec| spec.sandbox.clone()).unwrap_or_else(SandboxSpec::default),
+        )
+        .map_err(|error| LoadFailure::Machine(error.to_string()))?;
     }
     let load = |agent: &Agent| load_version(plan, agent, is_sandboxed, spec);
     let subject = load(agent).map_err(|failure| match (failure, plan.earlier.get(agent)) {

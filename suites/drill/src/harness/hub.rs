@@ -84,8 +84,8 @@ impl Drop for Hub {
 /// Returns the error for a machine that refuses namespaces.
 pub(super) fn refusal(reason: &str) -> DrillError {
     DrillError::Machine(format!(
-        "this machine cannot create the nodes ({reason}); allow user namespaces until \
-         `unshare -Urnmpf --mount-proc true` works (docs/reference/sandbox.md)"
+        "a drill needs user namespaces, and this machine cannot create the nodes ({reason}). {}",
+        fencelab_exec::namespaces::HOW_TO_ALLOW
     ))
 }
 

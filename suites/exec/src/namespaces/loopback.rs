@@ -1,7 +1,7 @@
 //! Sets up the loopback interface of a new network namespace, through rtnetlink(7).
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::os::fd::AsRawFd;
 
 use nix::libc;
@@ -34,16 +34,31 @@ pub(crate) fn add_loopback_address(address: IpAddr) -> io::Result<()> {
 
 /// Routes every address to this machine, which then refuses a connection to any host at once.
 ///
-/// The kernel would also answer a ping for every host. So ICMP still reaches only loopback and `device`.
-pub(crate) fn make_all_addresses_local(device: Option<IpAddr>) -> io::Result<()> {
+/// The kernel would also answer a ping for every host. So ICMP still reaches only loopback and `device`. Nothing has a
+/// route to `unreachable`.
+pub(crate) fn make_all_addresses_local(
+    device: Option<IpAddr>,
+    unreachable: Option<Ipv4Addr>,
+) -> io::Result<()> {
     let of_family = |is_ipv4: bool| device.filter(|address| address.is_ipv4() == is_ipv4);
-    // A kernel may lack IPv6.
-    let _ = make_family_local((Ipv6Addr::LOCALHOST.into(), 128), libc::IPPROTO_ICMPV6, of_family(false));
-    make_family_local((Ipv4Addr::LOCALHOST.into(), 8), libc::IPPROTO_ICMP, of_family(true))
+    let (loopback_v4, loopback_v6) = (Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into());
+
+    // A kernel may lack IPv6, or only the routing rules for it.
+    if UdpSocket::bind((loopback_v6, 0)).is_ok() {
+        let _ = add_rules((loopback_v6, 128), libc::IPPROTO_ICMPV6, of_family(false), None);
+        add_local_route(loopback_v6)?;
+    }
+    add_rules((loopback_v4, 8), libc::IPPROTO_ICMP, of_family(true), unreachable)?;
+    add_local_route(loopback_v4)
 }
 
 /// `loopback` is the usual address with the length of its prefix.
-fn make_family_local(loopback: (IpAddr, u8), icmp: i32, device: Option<IpAddr>) -> io::Result<()> {
+fn add_rules(
+    loopback: (IpAddr, u8),
+    icmp: i32,
+    device: Option<IpAddr>,
+    unreachable: Option<Ipv4Addr>,
+) -> io::Result<()> {
     let (family, source) = family_and_bytes(loopback.0);
     let rule = |priority: u32, prefix: u8, action: u8, condition: Vec<u8>| {
         // A `fib_rule_hdr`: the family, the length of the destination's prefix, the table and the action.
@@ -59,9 +74,16 @@ fn make_family_local(loopback: (IpAddr, u8), icmp: i32, device: Option<IpAddr>) 
         ask_kernel(libc::RTM_NEWRULE, &rule(1, prefix, ACTION_TABLE, destination))?;
     }
     ask_kernel(libc::RTM_NEWRULE, &rule(2, 0, ACTION_UNREACHABLE, attribute(RULE_PROTOCOL, &[icmp as u8])))?;
+    if let Some(address) = unreachable {
+        let destination = attribute(RULE_DESTINATION, &address.octets());
+        ask_kernel(libc::RTM_NEWRULE, &rule(2, whole_address, ACTION_UNREACHABLE, destination))?;
+    }
     ask_kernel(libc::RTM_NEWRULE, &rule(3, 0, ACTION_TABLE, Vec::new()))?;
-    ask_kernel(libc::RTM_DELRULE, &rule(0, 0, ACTION_TABLE, Vec::new()))?;
+    ask_kernel(libc::RTM_DELRULE, &rule(0, 0, ACTION_TABLE, Vec::new()))
+}
 
+fn add_local_route(loopback: IpAddr) -> io::Result<()> {
+    let (family, source) = family_and_bytes(loopback);
     // An `rtmsg` without a destination. With loopback as the source, a refusal finds its way back.
     let kind = [libc::RT_TABLE_LOCAL, libc::RTPROT_BOOT, libc::RT_SCOPE_HOST, libc::RTN_LOCAL];
     let route = [[family, 0, 0, 0], kind, [0; 4]].concat();

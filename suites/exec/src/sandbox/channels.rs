@@ -10,10 +10,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use nix::unistd::geteuid;
 
-use super::mount_step::mount_points;
+use super::namespaced::mount_points;
 use super::walk::walk;
 
 /// The folders that are searched in depth, besides the home and the current one.
@@ -26,8 +27,20 @@ pub(super) fn is_channel(kind: FileType) -> bool {
     kind.is_socket() || kind.is_fifo()
 }
 
-/// Returns the real paths of the sockets and named pipes outside of `own_folder`.
-pub(super) fn find(own_folder: &Path) -> BTreeSet<PathBuf> {
+/// Returns the real paths of the sockets and named pipes that existed when this process first asked, apart from its own.
+pub(super) fn of_machine() -> &'static BTreeSet<PathBuf> {
+    static FOUND: LazyLock<BTreeSet<PathBuf>> = LazyLock::new(|| find(&own_folder().unwrap_or_default()));
+    &FOUND
+}
+
+/// Returns the temporary folder of this process, unless that is the one that all programs share.
+pub(super) fn own_folder() -> Option<PathBuf> {
+    let folder = tempfile::env::temp_dir();
+    folder.canonicalize().ok().filter(|_| folder != std::env::temp_dir())
+}
+
+/// Returns the real paths of the sockets and named pipes outside of `own_folder`, which may be empty.
+fn find(own_folder: &Path) -> BTreeSet<PathBuf> {
     let used = UsedPaths::read();
     let mut found = BTreeSet::new();
     let mut search = |folder: &Path, limit: usize| {
@@ -58,7 +71,11 @@ pub(super) fn find(own_folder: &Path) -> BTreeSet<PathBuf> {
     found.extend(single.filter(|path| path.symlink_metadata().is_ok_and(|it| is_channel(it.file_type()))));
 
     found.retain(|path| used.sockets.contains(path) || !is_own_leftover(path));
-    found.iter().flat_map(fs::canonicalize).filter(|path| !path.starts_with(own_folder)).collect()
+    found
+        .iter()
+        .flat_map(fs::canonicalize)
+        .filter(|path| !path.ancestors().any(|it| it == own_folder))
+        .collect()
 }
 
 /// The paths that the visible processes use.

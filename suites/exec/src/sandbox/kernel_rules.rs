@@ -5,10 +5,11 @@
 
 use std::ffi::OsString;
 use std::io;
+use std::os::fd::OwnedFd;
 
 use landlock::{
-    ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError,
-    Scope, path_beneath_rules,
+    ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreated, RulesetCreatedAttr,
+    RulesetError, Scope, path_beneath_rules,
 };
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,8 @@ use crate::namespaces::step;
 /// The newest rights that [`FileRules`] takes away. An older kernel enforces those that it knows.
 const NEWEST: ABI = ABI::V9;
 
+const CUTTING_OFF: &str = "isolating the sandbox from other processes";
+
 /// The only files that a process may use. Each path stands for all that is below it.
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct FileRules {
@@ -24,6 +27,8 @@ pub(super) struct FileRules {
     pub(super) listed: Vec<OsString>,
     pub(super) readable: Vec<OsString>,
     pub(super) writable: Vec<OsString>,
+    /// Whether the process may still signal the processes outside, and connect to their abstract sockets.
+    pub(super) reaches_other_processes: bool,
 }
 
 impl FileRules {
@@ -37,11 +42,14 @@ impl FileRules {
     }
 
     fn try_enforce(&self) -> Result<(), RulesetError> {
-        strict_rules()
+        let mut rules = strict_rules()
             .handle_access(AccessFs::from_all(ABI::V1))?
             .set_compatibility(CompatLevel::BestEffort)
-            .handle_access(AccessFs::from_all(NEWEST))?
-            .scope(Scope::from_all(NEWEST))?
+            .handle_access(AccessFs::from_all(NEWEST))?;
+        if !self.reaches_other_processes {
+            rules = rules.scope(Scope::from_all(NEWEST))?;
+        }
+        rules
             .create()?
             .add_rules(path_beneath_rules(&self.listed, AccessFs::ReadDir))?
             .add_rules(path_beneath_rules(&self.readable, AccessFs::from_read(NEWEST)))?
@@ -54,23 +62,29 @@ impl FileRules {
 /// Keeps this process from sending signals to the processes outside, and from connecting to their Unix sockets other
 /// than `allowed`, as far as the kernel can. The process must have all rights in its user namespace.
 pub(super) fn cut_off(allowed: &[OsString]) -> io::Result<()> {
-    step("isolating the sandbox from other processes", try_cut_off(allowed))
+    // Programs such as ping keep their capabilities.
+    let enforce = |rules: RulesetCreated| rules.no_new_privs(false).restrict_self().map(drop);
+    step(CUTTING_OFF, outside_rules(allowed).and_then(|rules| rules.map_or(Ok(()), enforce)))
 }
 
-fn try_cut_off(allowed: &[OsString]) -> Result<(), RulesetError> {
-    let signals = || strict_rules().scope(Scope::Signal);
+/// Returns the rules of [`cut_off`] for another process to enforce, unless the kernel has none of them.
+pub(super) fn rules_to_cut_off(allowed: &[OsString]) -> io::Result<Option<OwnedFd>> {
+    Ok(step(CUTTING_OFF, outside_rules(allowed))?.and_then(Into::into))
+}
+
+fn outside_rules(allowed: &[OsString]) -> Result<Option<RulesetCreated>, RulesetError> {
+    let scopes = || strict_rules().scope(Scope::Signal | Scope::AbstractUnixSocket);
     // Any rule about files also forbids moving a file to another folder, unless `Refer` is granted.
-    let sockets = signals().and_then(|rules| rules.handle_access(AccessFs::ResolveUnix | AccessFs::Refer));
-    let rules = match (sockets, signals()) {
+    let sockets = scopes().and_then(|rules| rules.handle_access(AccessFs::ResolveUnix | AccessFs::Refer));
+    match (sockets, scopes()) {
         (Ok(rules), _) => rules
             .create()?
             .add_rules(path_beneath_rules(["/"], AccessFs::Refer))?
-            .add_rules(path_beneath_rules(allowed, AccessFs::ResolveUnix))?,
-        (Err(_), Ok(rules)) => rules.create()?,
-        (Err(_), Err(_)) => return Ok(()),
-    };
-    // Programs such as ping keep their capabilities.
-    rules.no_new_privs(false).restrict_self().map(drop)
+            .add_rules(path_beneath_rules(allowed, AccessFs::ResolveUnix))
+            .map(Some),
+        (Err(_), Ok(rules)) => rules.create().map(Some),
+        (Err(_), Err(_)) => Ok(None),
+    }
 }
 
 fn strict_rules() -> Ruleset {

@@ -1,42 +1,63 @@
-//! The file in the folder of a sandbox that tells the helpers what to do.
+//! The file in the folder of a sandbox that tells the helper how to enter it.
+//!
+//! Its paths are of the type `OsString`, because JSON can hold those even if they are not UTF-8.
 
 use std::ffi::OsString;
-use std::net::IpAddr;
 use std::path::Path;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
-use super::kernel_rules::FileRules;
-use super::mount_step::{EMPTY_FILE, MountStep};
+use super::filtered::FilterPlan;
+use super::{FileReach, Reach};
 
-const FILE: &str = "plan.json";
+const FILE: &str = "entry.json";
+/// The folder of a sandbox with read-only files in which its programs keep temporary ones.
+const TEMPORARY_FOLDER: &str = "tmp";
+/// The variables with which programs are told where to keep temporary files and caches.
+const TEMPORARY_VARIABLES: [&str; 5] =
+    ["TMPDIR", "ANSIBLE_LOCAL_TEMP", "ANSIBLE_REMOTE_TMP", "SNMP_PERSISTENT_DIR", "XDG_CACHE_HOME"];
 
-/// How a sandbox is made and entered.
+/// What the helper does after it has joined the namespaces, if there are any.
 #[derive(Debug, Default, Deserialize, Serialize)]
-pub(super) struct SandboxPlan {
-    pub(super) mounts: Vec<MountStep>,
-    /// Set for the sandbox of a user's command.
-    pub(super) client: Option<ClientPlan>,
-    /// Set in place of the mounts for a restricted agent on a machine without user namespaces.
-    pub(super) file_rules: Option<FileRules>,
-}
-
-/// The part of a plan that only the sandbox of a user's command has.
-#[derive(Debug, Deserialize, Serialize)]
-pub(super) struct ClientPlan {
-    pub(super) has_own_network: bool,
-    /// A further address for the loopback interface.
-    pub(super) device_address: Option<IpAddr>,
-    /// Whether the keeper notes the other addresses that the command tries.
-    pub(super) is_watched: bool,
-    /// If the command is sealed off, the Unix sockets outside that it may still use.
+pub(super) struct EntryPlan {
+    /// The ids of a further user namespace, in which not even root has rights over the mounts and the network.
+    pub(super) nested_ids: Option<UserIds>,
+    /// The Unix sockets outside that the program may use, or `None` if it keeps all of them.
     pub(super) allowed_sockets: Option<Vec<OsString>>,
+    pub(super) keeps_descriptors: bool,
+    pub(super) filter: Option<FilterPlan>,
+    pub(super) variables: Vec<(String, OsString)>,
 }
 
-impl SandboxPlan {
+/// Who the user is in a new user namespace.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) enum UserIds {
+    Root,
+    Same,
+}
+
+impl EntryPlan {
+    /// Returns the part of the plan that both kinds of sandbox have.
+    pub(super) fn new(reach: &Reach) -> Self {
+        let allowed = reach.allowed_paths().into_iter().map(Into::into);
+        let allowed_sockets = (!reach.has_all_sockets).then(|| allowed.collect());
+        Self { allowed_sockets, keeps_descriptors: reach.keeps_descriptors, ..Self::default() }
+    }
+
+    /// Points a program whose files are read-only to a folder in which it can write.
+    pub(super) fn add_temporary_folder(&mut self, folder: &Path, reach: &Reach) -> io::Result<()> {
+        if !matches!(reach.files, FileReach::Private) {
+            return Ok(());
+        }
+        let temporary = folder.join(TEMPORARY_FOLDER);
+        fs::create_dir_all(&temporary)?;
+        self.variables.extend(TEMPORARY_VARIABLES.map(|name| (name.to_owned(), temporary.clone().into())));
+        self.variables.push(("PYTHONDONTWRITEBYTECODE".to_owned(), "1".into()));
+        Ok(())
+    }
+
     pub(super) fn save(&self, folder: &Path) -> io::Result<()> {
-        fs::write(folder.join(EMPTY_FILE), "")?;
         fs::write(folder.join(FILE), serde_json::to_vec(self)?)
     }
 

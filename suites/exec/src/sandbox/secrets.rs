@@ -33,7 +33,7 @@ static USUAL_READERS: LazyLock<u32> = LazyLock::new(|| {
 });
 
 /// Returns the real paths of the user's homes. A system account has a folder of the system as its home, which must stay.
-pub(super) fn homes() -> Vec<PathBuf> {
+pub(crate) fn homes() -> Vec<PathBuf> {
     let account = User::from_uid(geteuid()).ok().flatten().map(|user| user.dir);
     let homes = std::env::var_os("HOME").map(PathBuf::from).into_iter().chain(account);
     let is_of_system =
@@ -86,7 +86,7 @@ pub(super) fn find(searched: &BTreeSet<PathBuf>, visible: &BTreeSet<PathBuf>) ->
 
 /// Returns whether a path in a stored call may be shown. `own_folders` are those in which the user keeps the agent and
 /// its device. A file of settings there may be private, because the agent was recorded with it.
-pub(super) fn may_show(path: &Path, own_folders: &[PathBuf], homes: &[PathBuf]) -> bool {
+pub(crate) fn may_show(path: &Path, own_folders: &[PathBuf], homes: &[PathBuf]) -> bool {
     let Ok(path) = path.canonicalize() else { return false };
     let is_regular = path.is_file() || path.is_dir();
     if !is_regular || homes.contains(&path) || ["/dev", "/run"].iter().any(|folder| path.starts_with(folder))
@@ -114,7 +114,7 @@ pub(super) fn may_show(path: &Path, own_folders: &[PathBuf], homes: &[PathBuf]) 
         && path.metadata().is_ok_and(|it| it.permissions().mode() & 0o004 != 0)
 }
 
-pub(super) fn is_secret_path(path: &Path) -> bool {
+pub(crate) fn is_secret_path(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| is_users_secret(path, &metadata))
 }
 

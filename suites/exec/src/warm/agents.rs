@@ -47,6 +47,9 @@ impl WarmAgents {
         bound: Duration,
         folder: &Path,
     ) -> Option<ProcessOutput> {
+        if program.sandbox.as_ref().is_some_and(|entry| entry.keeper_for_forks.is_none()) {
+            return None;
+        }
         let shared = super::shared_variables(program);
         let early = super::early_variables(&shared);
         let cell = self.cell_for(program, &early)?;
@@ -54,7 +57,7 @@ impl WarmAgents {
         let env = if program.sandbox.is_some() { shared } else { early };
         let start = || async {
             let interpreter =
-                WarmInterpreter::start_with(&program.path, env, folder, program.sandbox).await?;
+                WarmInterpreter::start_with(&program.path, env, folder, program.sandbox.clone()).await?;
             Some(WarmAgent { interpreter, reads_registry: tables::reads_registry(&program.path) })
         };
         let agent = cell.get_or_init(start).await.as_ref()?;

@@ -143,6 +143,8 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
                 sys.stderr = error
         return compiled[state]
 
+    fork_rules = os.environ.pop("FENCELAB_FORK_RULES", "")
+
     def join_sandbox(keeper: str) -> None:
         """Moves this fork into the sandbox of its case, without rights over it, as `enter` of helper.rs does."""
         libc = ctypes.CDLL(None, use_errno=True)
@@ -158,6 +160,10 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         for name, text in (("setgroups", b"deny"), ("uid_map", b"0 0 1"), ("gid_map", b"0 0 1")):
             with open("/proc/self/" + name, "wb") as file:
                 file.write(text)
+        if fork_rules:
+            landlock_restrict_self = 446
+            check(libc.syscall(landlock_restrict_self, int(fork_rules), 0))
+            os.close(int(fork_rules))
 
     def become(
         descriptors: "list[int]", folder: str, arguments: "list[str]", variables: "list[str]"

@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use fencelab_base::hex;
-use fencelab_exec::sandbox::Placeholders;
+use fencelab_exec::agent_sandbox::Placeholders;
 use fencelab_exec::{plugin, process};
 use fencelab_serve::PtyEndpoint;
 use fencelab_transcript::call::{PASSWORD_FILES, fill};

@@ -99,7 +99,7 @@ fn run_and_judge(
     if is_recorded_client {
         verdict = verdict.require_evidence(&run);
     }
-    verdict = verdict.with_other_hosts(output.other_hosts.as_deref().unwrap_or_default());
+    verdict = verdict.with_other_hosts(&output.blocked);
     Ok(ReplayedAction {
         verdict,
         plug,

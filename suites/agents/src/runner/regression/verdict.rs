@@ -1,7 +1,7 @@
 //! Compares a run of an agent with the recorded one.
 
 use fencelab_devices::replay::{ReplayDivergence, ReplayVerdict};
-use fencelab_exec::sandbox::OtherHost;
+use fencelab_exec::sandbox::BlockedAttempts;
 
 use super::actions::RecordedAction;
 use super::plug::PlugVerdict;
@@ -46,14 +46,11 @@ impl ActionVerdict {
     }
 
     /// Withdraws a pass if a command has also tried other hosts, because nothing shows what it would have sent them.
-    pub(super) fn with_other_hosts(self, hosts: &[OtherHost]) -> Self {
-        if self != Self::AsRecorded || hosts.is_empty() {
-            return self;
-        }
-        let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
+    pub(super) fn with_other_hosts(self, blocked: &BlockedAttempts) -> Self {
+        let Some(hosts) = blocked.host_list().filter(|_| self == Self::AsRecorded) else { return self };
         Self::Undecided(format!(
-            "the command also tried to reach {hosts}, and the recording does not cover that. A transcript holds one \
-             device, so split the command by device, and record and replay each part separately"
+            "the command also tried to reach {hosts}, and the recording does not cover that. If that is a second \
+             device, record and replay each device separately. If it is a service such as a vault, add --host-network"
         ))
     }
 

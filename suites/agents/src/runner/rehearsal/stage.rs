@@ -22,7 +22,7 @@ use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, AgentOptions};
 use crate::model::run::{AgentExit, AgentRun};
 use crate::search::executors;
-use fencelab_exec::sandbox;
+use fencelab_exec::agent_sandbox;
 use fencelab_exec::testability::{self, MissingNeed};
 
 /// The number of characters that are kept of what an agent said.
@@ -100,7 +100,7 @@ impl<'a> RehearsalStage<'a> {
     ) -> Result<Self, RehearsalObstacle> {
         let model = call.models.first().ok_or(RehearsalObstacle::NoModel)?;
         let environment = AgentVariables::default();
-        sandbox::check_support(&model.sandbox.clone().unwrap_or_default())
+        agent_sandbox::check_support(&model.sandbox.clone().unwrap_or_default())
             .map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
         // This comes first, because it shows where the agent looks for its modules.
         let subject = AgentUnderTest::load_sandboxed(Agent::External(call.program.clone()), &environment);

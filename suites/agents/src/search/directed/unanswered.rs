@@ -3,7 +3,8 @@
 use fencelab_devices::fault::{Fault, FaultDirection, FaultKind, RequestKind};
 use fencelab_devices::spec::SandboxSpec;
 use fencelab_devices::{DeviceSpec, Power};
-use fencelab_exec::{sandbox, testability};
+use fencelab_exec::sandbox::agents;
+use fencelab_exec::{agent_sandbox, testability};
 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
@@ -51,14 +52,13 @@ fn connect_failures(spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<(&'stati
         return failures;
     }
 
-    if sandbox::check_support(&SandboxSpec::default()).is_ok() {
+    if agents::is_isolated() || agent_sandbox::check_support(&SandboxSpec::default()).is_ok() {
         failures.extend([("unknown-host", CallDetail::UnknownHost), ("no-route", CallDetail::NoRoute)]);
-    } else if !fencelab_exec::isolation::is_unavailable() {
-        // Otherwise the user has been warned that there are no user namespaces.
+    } else {
         static WARNING: std::sync::Once = std::sync::Once::new();
         WARNING.call_once(|| {
             tracing::warn!(
-                "an unknown host and a missing route are not tested, because they need user namespaces"
+                "an unknown host and a missing route are not tested, because with --host-network they need user namespaces"
             );
         });
     }

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use crate::namespaces::step;
 
 /// The empty file in the folder of a sandbox that takes the place of a hidden one.
-pub(super) const EMPTY_FILE: &str = "empty";
+const EMPTY_FILE: &str = "empty";
 
-const NONE: Option<&str> = None;
+pub(super) const NONE: Option<&str> = None;
 
 /// One change of the mounts. A relative path starts in the folder of the sandbox, which may get covered itself.
 ///
@@ -40,10 +40,14 @@ pub(super) enum MountStep {
     ShowTerminal { source: OsString, set: OsString, number: u32 },
 }
 
+/// Keeps the mounts of this namespace and those of the machine from affecting each other.
+pub(super) fn detach_from_machine() -> io::Result<()> {
+    step("making the mounts private", mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE))
+}
+
 /// Carries out the steps in the current folder. The returned files must stay open as long as the sandbox exists.
 pub(super) fn carry_out(steps: &[MountStep]) -> io::Result<Vec<File>> {
-    let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
-    step("making the mounts private", mount(NONE, "/", NONE, private, NONE))?;
+    fs::write(EMPTY_FILE, "")?;
     bind(Path::new(EMPTY_FILE), Path::new(EMPTY_FILE))?;
     make_read_only(&std::path::absolute(EMPTY_FILE)?)?;
 
@@ -66,8 +70,7 @@ impl MountStep {
             Self::ReadOnly(path) => make_read_only(path.as_ref())?,
             Self::Writable(path) => {
                 bind(path.as_ref(), path.as_ref())?;
-                let flags = mount_points()?.remove(&fs::canonicalize(path)?).unwrap_or(MsFlags::empty());
-                remount(path.as_ref(), flags - MsFlags::MS_RDONLY)?;
+                make_writable(path.as_ref())?;
             }
             Self::Unusable(path) => {
                 remount(path.as_ref(), MsFlags::MS_NODEV | MsFlags::MS_NOSUID | MsFlags::MS_NOEXEC)?;
@@ -86,7 +89,7 @@ impl MountStep {
     }
 }
 
-fn bind(source: &Path, target: &Path) -> nix::Result<()> {
+pub(super) fn bind(source: &Path, target: &Path) -> nix::Result<()> {
     mount(Some(source), target, NONE, MsFlags::MS_BIND | MsFlags::MS_REC, NONE)
 }
 
@@ -94,7 +97,12 @@ fn remount(path: &Path, flags: MsFlags) -> nix::Result<()> {
     mount(NONE, path, NONE, MsFlags::MS_REMOUNT | MsFlags::MS_BIND | flags, NONE)
 }
 
-fn make_read_only(root: &Path) -> io::Result<()> {
+pub(super) fn make_writable(mount_point: &Path) -> io::Result<()> {
+    let flags = mount_points()?.remove(&fs::canonicalize(mount_point)?).unwrap_or(MsFlags::empty());
+    Ok(remount(mount_point, flags - MsFlags::MS_RDONLY)?)
+}
+
+pub(super) fn make_read_only(root: &Path) -> io::Result<()> {
     for (path, flags) in mount_points()? {
         // A process writes the ids of a new user namespace into /proc.
         if !path.starts_with(root) || path == Path::new("/proc") || flags.contains(MsFlags::MS_RDONLY) {
@@ -122,7 +130,7 @@ fn open_terminals_until(set: &Path, wanted: &Path) -> io::Result<Option<File>> {
 }
 
 /// Returns each mount point of this process, with the flags that a remount has to repeat.
-pub(super) fn mount_points() -> io::Result<BTreeMap<PathBuf, MsFlags>> {
+pub(in crate::sandbox) fn mount_points() -> io::Result<BTreeMap<PathBuf, MsFlags>> {
     Ok(parse_mount_points(&fs::read("/proc/self/mountinfo")?))
 }
 

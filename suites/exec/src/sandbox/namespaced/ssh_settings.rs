@@ -9,21 +9,14 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use nix::mount::{MsFlags, mount};
-use nix::sched::{CloneFlags, unshare};
 
 const SETTINGS: &str = "/etc/ssh/ssh_config";
 
-/// Covers the included files in a new mount namespace, if there are any.
-pub(crate) fn take_over() -> io::Result<()> {
-    let files = included_files(Path::new(SETTINGS));
-    if files.is_empty() {
-        return Ok(());
-    }
-
-    unshare(CloneFlags::CLONE_NEWNS)?;
-    for file in files {
+/// Covers the included files with copies from the current folder.
+pub(super) fn take_over() -> io::Result<()> {
+    for file in included_files(Path::new(SETTINGS)) {
         // The mount keeps the content after the copy has lost its name.
-        let mut copy = tempfile::NamedTempFile::new()?;
+        let mut copy = tempfile::NamedTempFile::new_in(".")?;
         copy.write_all(&fs::read(&file)?)?;
         mount(Some(copy.path()), &file, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;
     }

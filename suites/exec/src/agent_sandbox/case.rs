@@ -3,19 +3,21 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use std::{fs, io};
 
 use fencelab_base::sync::lock;
 use fencelab_devices::spec::SandboxSpec;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EmulatedProxy, EndpointSecurity, Network};
 
-use super::{Placeholders, Sandbox, SandboxError, SandboxId, SandboxLayout, mounts, write_file};
+use super::Placeholders;
 use crate::process;
+use crate::sandbox::{Sandbox, SandboxEntry, SandboxError, SandboxLayout};
 
 /// The sandboxes that no case is using.
 #[derive(Clone, Debug, Default)]
@@ -40,14 +42,14 @@ impl SandboxPool {
         let found =
             idle.iter().position(|(idle_layout, _)| *idle_layout == layout).map(|index| idle.remove(index));
         drop(idle);
-        let reused = found.and_then(|(_, mut sandbox)| sandbox.reset().then_some(sandbox));
+        let reused = found.and_then(|(_, sandbox)| sandbox.reset().then_some(sandbox));
         let sandbox = match reused {
             Some(sandbox) => sandbox,
-            None => Sandbox::start(&layout)?,
+            None => super::start(&layout)?,
         };
         Ok(CaseSandbox {
-            id: sandbox.id(),
-            network: sandbox.keeper.network.clone(),
+            entry: sandbox.entry().cloned().ok_or(SandboxError::NoHelper)?,
+            network: sandbox.network()?,
             leased: Some((layout, sandbox)),
             pool: self.clone(),
             spec,
@@ -61,7 +63,7 @@ impl SandboxPool {
 #[derive(Debug)]
 pub struct CaseSandbox {
     /// The handle by which a process joins it.
-    pub id: SandboxId,
+    pub entry: SandboxEntry,
     /// The network in which its sockets are made.
     pub network: Network,
     /// It is `None` only during the drop.
@@ -127,6 +129,7 @@ impl CaseSandbox {
         call: &SandboxedCall<'_>,
         env: &mut BTreeMap<String, String>,
     ) -> io::Result<Placeholders> {
+        let (_, sandbox) = self.leased.as_ref().ok_or_else(|| io::Error::other("the sandbox is gone"))?;
         let host = call.host;
         // An impostor of another protocol has no proxy, and the agent finds its endpoint there.
         let proxy_port = self.proxy.as_ref().map_or(call.port, |proxy| proxy.address.port());
@@ -136,17 +139,15 @@ impl CaseSandbox {
             ("proxy", format!("http://{host}:{proxy_port}")),
             ("proxy-host", host.to_owned()),
             ("proxy-port", proxy_port.to_string()),
-            ("authority", call.authority.unwrap_or(Path::new(mounts::AUTHORITY)).display().to_string()),
+            ("authority", call.authority.unwrap_or(&sandbox.authority()).display().to_string()),
             ("home", call.home.display().to_string()),
             ("user", call.user.to_owned()),
             ("password", call.password.to_owned()),
-            ("pid", self.id.0.to_string()),
+            ("pid", self.entry.keeper_for_forks.unwrap_or(std::process::id()).to_string()),
             ("path", env.get("PATH").cloned().unwrap_or_else(process::usual_path)),
         ]);
 
-        let (_, sandbox) = self.leased.as_ref().ok_or_else(|| io::Error::other("the sandbox is gone"))?;
-        let mounts = &sandbox.mounts;
-        mounts.write_hosts(&String::from_iter(
+        sandbox.write_hosts(&String::from_iter(
             self.spec.direct_hosts().map(|name| format!("{host} {name}\n")),
         ))?;
         // Each run has a new home, so it gets the relative files anew. The absolute ones are written once for the case.
@@ -156,23 +157,31 @@ impl CaseSandbox {
             if name.is_relative() {
                 write_file(&call.home.join(name), &values.fill(text))?;
             } else if is_first {
-                write_file(&mounts.outer_path(name)?, &values.fill(text))?;
+                write_file(&sandbox.outer_path(name)?, &values.fill(text))?;
             }
         }
         env.extend(self.spec.env.iter().map(|(name, text)| (name.clone(), values.fill(text))));
+        env.extend(sandbox.variables());
         Ok(values)
     }
 
     /// Returns the command that runs a program inside, in `home` and with the environment of an agent.
-    #[must_use]
-    pub fn command(&self, program: &OsStr, home: &Path, env: BTreeMap<String, String>) -> Command {
+    ///
+    /// # Errors
+    /// The file is neither a script nor a compiled program.
+    pub fn command(
+        &self,
+        program: &OsStr,
+        home: &Path,
+        env: BTreeMap<String, String>,
+    ) -> io::Result<Command> {
         let (path, folder) = (program.into(), home.to_owned());
         process::command(&process::ProgramCall {
             path,
             args: Vec::new(),
             env,
             folder,
-            sandbox: Some(self.id),
+            sandbox: Some(self.entry.clone()),
             clock: fencelab_clock::Clock::real(),
         })
     }
@@ -188,4 +197,11 @@ impl Drop for CaseSandbox {
             idle.remove(0);
         }
     }
+}
+
+/// Writes a file with its folders. One that begins with `#!` becomes a program.
+fn write_file(path: &Path, text: &str) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::write(path, text)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(if text.starts_with("#!") { 0o700 } else { 0o600 }))
 }

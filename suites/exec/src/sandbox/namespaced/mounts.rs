@@ -9,14 +9,13 @@ use std::os::unix::fs::{FileTypeExt, symlink};
 use std::path::{Component, Path, PathBuf};
 
 use super::mount_step::MountStep;
-use super::{SandboxError, SandboxLayout};
 use crate::restriction::writable_folder;
+use crate::sandbox::reach::{AUTHORITY_FILE, DEVICES, HOSTS_FILE};
+use crate::sandbox::{Reach, SandboxError, SandboxLayout, channels};
 use crate::trust;
 
-/// The file in the folder of a sandbox that may stand for `/etc/hosts`.
-const HOSTS_FILE: &str = "hosts";
 /// The certificate of the lab's authority, as the agent sees it.
-pub(super) const AUTHORITY: &str = "/run/fencelab/authority.pem";
+pub(in crate::sandbox) const AUTHORITY: &str = "/run/fencelab/authority.pem";
 /// The folders that are always covered. In the sandbox the agent is root, whose home it finds in the password file.
 const HIDDEN_FOLDERS: [&str; 6] = ["/dev", "/run", "/var/run", "/root", "/etc/openstack", SSH_SETTINGS];
 /// The folders that a cluster node has from its start, and in which agents keep their locks.
@@ -25,9 +24,6 @@ const RUN_FOLDERS: [&str; 3] = ["/run/lock/subsys", "/run/cluster", "/run/heartb
 const SSH_SETTINGS: &str = "/etc/ssh/ssh_config.d";
 /// The files that are empty inside: credentials for all users, and the switch that restarts the machine.
 const HIDDEN_FILES: [&str; 3] = ["/etc/boto.cfg", "/etc/ovh.conf", "/proc/sysrq-trigger"];
-/// The devices of the machine that an agent gets.
-pub(super) const DEVICES: [&str; 6] =
-    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
 /// The usual links in `/dev`, with their targets.
 const DEVICE_LINKS: [(&str, &str); 5] = [
     ("/dev/fd", "/proc/self/fd"),
@@ -46,7 +42,7 @@ const LINK_LIMIT: usize = 40;
 
 /// The covers of one sandbox.
 #[derive(Debug)]
-pub(super) struct MountPlan {
+pub(in crate::sandbox) struct MountPlan {
     /// The folder of the sandbox. Paths in `steps` are relative to it, because it may get covered itself.
     folder: PathBuf,
     /// Each hidden folder with its cover. One may lie inside another, in a folder that is shown there.
@@ -59,8 +55,47 @@ pub(super) struct MountPlan {
 }
 
 impl MountPlan {
+    /// Plans the file system for a reach.
+    pub(super) fn new(folder: &Path, reach: &Reach) -> Result<Self, SandboxError> {
+        let secrets = reach.layout().map(SandboxLayout::secrets).unwrap_or_default();
+        let mut plan = match reach.layout() {
+            Some(layout) => Self::with_hidden_folders(folder, layout, &secrets)?,
+            None => Self::with_covers(folder, [PathBuf::from("/dev")])?,
+        };
+        plan.add_devices()?;
+        if !reach.bundles.is_empty() {
+            plan.add_authority(reach)?;
+        }
+        if reach.has_own_hosts() {
+            plan.steps
+                .push(MountStep::Bind(HOSTS_FILE.into(), Path::new("/etc/hosts").canonicalize()?.into()));
+        }
+
+        // The covers are filled while the real folders can still be seen.
+        let allowed = reach.allowed_paths();
+        let mut visible = allowed.clone();
+        if let Some(layout) = reach.layout() {
+            plan.add_node_files(layout)?;
+            visible.extend(layout.visible.iter().cloned());
+        } else {
+            plan.protect_kernel_files()?;
+            visible.insert("/dev/shm".into());
+        }
+        plan.add_visible(&visible)?;
+        for (file, place) in &reach.replacements {
+            plan.bind(file, place)?;
+        }
+        plan.mount_covers()?;
+
+        let channels = (!reach.has_all_sockets).then(channels::of_machine).into_iter().flatten();
+        let closed = channels.filter(|channel| !allowed.iter().any(|path| channel.starts_with(path)));
+        let hidden = secrets.iter().filter(|path| !path.is_dir()).chain(closed);
+        plan.steps.extend(hidden.map(|path| MountStep::Hide(path.into())));
+        Ok(plan)
+    }
+
     /// Makes an empty cover in `folder` for each hidden folder.
-    pub(super) fn with_covers(folder: &Path, hidden: impl IntoIterator<Item = PathBuf>) -> io::Result<Self> {
+    fn with_covers(folder: &Path, hidden: impl IntoIterator<Item = PathBuf>) -> io::Result<Self> {
         let covers =
             BTreeMap::from_iter(hidden.into_iter().zip((0..).map(|it| format!("cover-{it}").into())));
         covers.values().try_for_each(|cover| fs::create_dir(folder.join(cover)))?;
@@ -73,31 +108,11 @@ impl MountPlan {
         })
     }
 
-    /// Plans the sandbox of an agent.
-    pub(super) fn for_agent(folder: &Path, layout: &SandboxLayout) -> Result<Self, SandboxError> {
-        let secrets = layout.secrets();
-        let mut plan = Self::begin(folder, layout, &secrets)?;
-
-        plan.add_authority(layout)?;
-        if layout.has_own_hosts {
-            plan.replace_hosts("")?;
-        }
-        plan.bind(&folder.join("authority.pem"), Path::new(AUTHORITY))?;
-        for path in &layout.block_devices {
-            // Only the real root can make a node. On a mount with `nodev`, one of the machine leads nowhere.
-            let node = plan.bind(&any_block_device()?, Path::new(path))?;
-            plan.steps.push(MountStep::Unusable(node.into()));
-        }
-        Ok(plan.end(layout, &secrets)?)
-    }
-
-    /// Plans the file system of a restricted agent that needs no sandbox otherwise. It keeps the machine's certificates.
-    pub(super) fn for_restriction(folder: &Path, layout: &SandboxLayout) -> io::Result<Self> {
-        let secrets = layout.secrets();
-        Self::begin(folder, layout, &secrets)?.end(layout, &secrets)
-    }
-
-    fn begin(folder: &Path, layout: &SandboxLayout, secrets: &BTreeSet<PathBuf>) -> io::Result<Self> {
+    fn with_hidden_folders(
+        folder: &Path,
+        layout: &SandboxLayout,
+        secrets: &BTreeSet<PathBuf>,
+    ) -> io::Result<Self> {
         let usual = HIDDEN_FOLDERS.into_iter().chain(layout.has_own_disks.then_some("/sys/block"));
         let hidden = usual.flat_map(fs::canonicalize).chain(secrets.iter().cloned());
         let mut plan = Self::with_covers(folder, BTreeSet::from_iter(hidden.filter(|path| path.is_dir())))?;
@@ -112,12 +127,11 @@ impl MountPlan {
         for file in HIDDEN_FILES.map(Path::new).into_iter().filter(|file| file.is_file()) {
             plan.bind(Path::new("/dev/null"), file)?;
         }
-        plan.add_devices()?;
         Ok(plan)
     }
 
-    /// Fills the covers while the real folders can still be seen, and then mounts them over those folders.
-    fn end(mut self, layout: &SandboxLayout, secrets: &BTreeSet<PathBuf>) -> io::Result<Self> {
+    /// Fills the covers with the folders and disks that an agent expects on a cluster node.
+    fn add_node_files(&mut self, layout: &SandboxLayout) -> Result<(), SandboxError> {
         let has_own_var = self.covers.contains_key(Path::new("/var"));
         let in_var = VAR_FOLDERS.into_iter().filter(|_| has_own_var);
         for folder in RUN_FOLDERS.into_iter().chain(["/dev/shm"]).chain(in_var) {
@@ -126,16 +140,16 @@ impl MountPlan {
         for (link, target) in VAR_LINKS.into_iter().filter(|_| has_own_var) {
             self.add_entry(Path::new(link), |path| symlink(target, path))?;
         }
-        self.add_visible(&layout.visible)?;
-        self.mount_covers()?;
-        for file in secrets.iter().filter(|path| !path.is_dir()) {
-            self.hide(file);
+        for path in &layout.block_devices {
+            // Only the real root can make a node. On a mount with `nodev`, one of the machine leads nowhere.
+            let node = self.bind(&any_block_device()?, Path::new(path))?;
+            self.steps.push(MountStep::Unusable(node.into()));
         }
-        Ok(self)
+        Ok(())
     }
 
     /// Mounts each cover over its folder, the outer ones first.
-    pub(super) fn mount_covers(&mut self) -> io::Result<()> {
+    fn mount_covers(&mut self) -> io::Result<()> {
         for (hidden, cover) in self.covers.clone() {
             if let Some(outer) = hidden.parent().filter(|outer| self.is_covered(outer)) {
                 let place = self.in_cover(outer)?.join(hidden.file_name().unwrap_or_default());
@@ -148,7 +162,7 @@ impl MountPlan {
     }
 
     /// Makes the files read-only through which the kernel switches pins, restarts the machine or starts programs.
-    pub(super) fn protect_kernel_files(&mut self) -> io::Result<()> {
+    fn protect_kernel_files(&mut self) -> io::Result<()> {
         let parts =
             ["/proc/acpi", "/proc/bus", "/proc/irq", "/proc/scsi", "/proc/sys", "/proc/sysrq-trigger"];
         for path in parts.map(Path::new).into_iter().filter(|path| path.exists()) {
@@ -158,30 +172,13 @@ impl MountPlan {
         Ok(())
     }
 
-    /// Hides a file, a socket or a named pipe that the covers leave visible.
-    pub(super) fn hide(&mut self, path: &Path) {
-        self.steps.push(MountStep::Hide(path.into()));
-    }
-
     pub(super) fn take_steps(&mut self) -> Vec<MountStep> {
         std::mem::take(&mut self.steps)
     }
 
-    /// Replaces `/etc/hosts` by a file with these lines and the one for `localhost`.
-    pub(super) fn replace_hosts(&mut self, lines: &str) -> io::Result<()> {
-        self.write_hosts(lines)?;
-        self.steps.push(MountStep::Bind(HOSTS_FILE.into(), Path::new("/etc/hosts").canonicalize()?.into()));
-        Ok(())
-    }
-
     /// Returns where this process finds a path that is covered inside.
-    pub(super) fn outer_path(&self, inner: &Path) -> io::Result<PathBuf> {
+    pub(in crate::sandbox) fn outer_path(&self, inner: &Path) -> io::Result<PathBuf> {
         Ok(self.folder.join(self.in_cover(inner)?))
-    }
-
-    /// Sets the lines that `/etc/hosts` has besides that for `localhost`, if the layout replaces this file.
-    pub(super) fn write_hosts(&self, lines: &str) -> io::Result<()> {
-        fs::write(self.folder.join(HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
     }
 
     /// Removes all that was written into the covers.
@@ -233,7 +230,7 @@ impl MountPlan {
     }
 
     /// Makes `source` appear at the path `inner`, which must exist unless it is covered. Returns the mount point.
-    pub(super) fn bind(&mut self, source: &Path, inner: &Path) -> io::Result<PathBuf> {
+    fn bind(&mut self, source: &Path, inner: &Path) -> io::Result<PathBuf> {
         if !self.is_covered(inner) {
             self.steps.push(MountStep::Bind(source.into(), inner.into()));
             return Ok(inner.to_owned());
@@ -252,13 +249,15 @@ impl MountPlan {
     }
 
     /// Puts the lab's authority in the place of those that the system trusts.
-    pub(super) fn add_authority(&mut self, layout: &SandboxLayout) -> io::Result<()> {
-        let certificate = fencelab_serve::authority_certificate()?;
-        fs::write(self.folder.join("authority.pem"), &certificate)?;
-        for bundle in BTreeSet::from_iter(layout.bundles.iter().flat_map(fs::canonicalize)) {
-            self.steps.push(MountStep::Bind("authority.pem".into(), bundle.into()));
+    fn add_authority(&mut self, reach: &Reach) -> io::Result<()> {
+        for bundle in BTreeSet::from_iter(reach.bundles.iter().flat_map(fs::canonicalize)) {
+            self.steps.push(MountStep::Bind(AUTHORITY_FILE.into(), bundle.into()));
+        }
+        if reach.layout().is_some() {
+            self.bind(&self.folder.join(AUTHORITY_FILE), Path::new(AUTHORITY))?;
         }
 
+        let certificate = fencelab_serve::authority_certificate()?;
         let trusted = self.folder.join("trusted");
         fs::create_dir(&trusted)?;
         for name in trust::file_names(trust::AUTHORITY_NAME) {
@@ -271,7 +270,7 @@ impl MountPlan {
     }
 
     /// Fills the cover of `/dev` with the devices that lead nowhere, and with pseudo-terminals of its own.
-    pub(super) fn add_devices(&mut self) -> io::Result<()> {
+    fn add_devices(&mut self) -> io::Result<()> {
         for device in DEVICES.map(Path::new).into_iter().filter(|device| device.exists()) {
             self.bind(device, device)?;
         }
@@ -284,7 +283,7 @@ impl MountPlan {
     }
 
     /// Mounts the covered ones of these paths into the covers, and recreates the symbolic links that lead to them.
-    pub(super) fn add_visible(&mut self, paths: &BTreeSet<PathBuf>) -> io::Result<()> {
+    fn add_visible(&mut self, paths: &BTreeSet<PathBuf>) -> io::Result<()> {
         let mut links = BTreeMap::new();
         for target in BTreeSet::from_iter(paths.iter().filter_map(|path| resolve(path, &mut links))) {
             // Showing a hidden folder itself would uncover all that it holds.
@@ -335,7 +334,7 @@ fn resolve(path: &Path, links: &mut BTreeMap<PathBuf, PathBuf>) -> Option<PathBu
 }
 
 /// Returns a block device of this machine, and prefers a loop device.
-pub(super) fn any_block_device() -> Result<PathBuf, SandboxError> {
+pub(crate) fn any_block_device() -> Result<PathBuf, SandboxError> {
     let entries = fs::read_dir("/dev")?.flatten();
     // The entry of a node that a container has mounted does not tell its type.
     let is_block =

@@ -8,18 +8,16 @@ use std::sync::Mutex;
 use fencelab_base::sync::lock;
 use fencelab_devices::spec::SandboxSpec;
 
-use super::kernel_rules::FileRules;
-use super::mounts::{DEVICES, MountPlan};
-use super::plan::SandboxPlan;
-use super::{SandboxError, SandboxLayout, check_support, secrets};
 use crate::agent::Agent;
 use crate::environment::AgentVariables;
 use crate::fingerprint::AgentFingerprint;
 use crate::restriction::{Restriction, writable_folder};
-use crate::sandbox_entry::HELPER;
+use crate::sandbox::{
+    FileReach, NetworkReach, Reach, Sandbox, SandboxError, SandboxLayout, agents, has_helper, secrets,
+};
 
-/// The folders of the plans that have been written. Most agents of a run share one.
-static PLANS: Mutex<Vec<(SandboxLayout, PathBuf)>> = Mutex::new(Vec::new());
+/// The sandboxes that have been made, with their entries as a restriction carries them. Most agents of a run share one.
+static SANDBOXES: Mutex<Vec<(SandboxLayout, String, Sandbox)>> = Mutex::new(Vec::new());
 
 /// The parts of a call that come from a file, and that the user has not confirmed.
 #[derive(Clone, Debug, Default)]
@@ -35,7 +33,7 @@ pub struct StoredParts {
 /// Restricts all programs that are started with `environment`: they can write only to private temporary folders, and
 /// see neither the user's secrets nor the sockets and devices of the machine. An earlier restriction is extended.
 ///
-/// A program without a [helper](super::run_helper) isolates no agent, so this does nothing there.
+/// A program without a [helper](crate::sandbox::run_helper) isolates no agent, so this does nothing there.
 ///
 /// # Errors
 /// This machine has neither user namespaces nor Landlock.
@@ -44,7 +42,8 @@ pub fn restrict(
     environment: &mut AgentVariables,
     stored: &StoredParts,
 ) -> Result<(), SandboxError> {
-    let (Some(program), Some(_)) = (agent.program(), HELPER.get()) else { return Ok(()) };
+    let Some(program) = agent.program().filter(|_| has_helper()) else { return Ok(()) };
+    agents::sandbox()?;
     let mut restriction = environment.restriction.clone().unwrap_or_default();
     restriction.variables.extend(stored.variables.iter().cloned());
     restriction.paths.extend(own_files(agent, &environment.without_stored()));
@@ -55,8 +54,9 @@ pub fn restrict(
 
     let mut restricted = environment.clone();
     restricted.restriction = Some(restriction.clone());
-    let plan = plan_for(SandboxLayout::new(&[program], &restricted.values(), &SandboxSpec::default()))?;
-    environment.restriction = Some(Restriction { plan, ..restriction });
+    let layout = SandboxLayout::new(&[program], &restricted.values(), &SandboxSpec::default());
+    let sandbox = sandbox_for(SandboxLayout { needs_namespaces: false, ..layout })?;
+    environment.restriction = Some(Restriction { sandbox, ..restriction });
     Ok(())
 }
 
@@ -84,54 +84,16 @@ fn named_paths(program: &Path, stored: &StoredParts) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns the folder of the plan for a layout.
-fn plan_for(layout: SandboxLayout) -> Result<PathBuf, SandboxError> {
-    let mut plans = lock(&PLANS);
-    if let Some((_, folder)) = plans.iter().find(|(known, _)| *known == layout) {
-        return Ok(folder.clone());
+/// Returns the entry of the sandbox for a layout. It keeps the machine's certificates.
+fn sandbox_for(layout: SandboxLayout) -> Result<String, SandboxError> {
+    let mut sandboxes = lock(&SANDBOXES);
+    if let Some((_, entry, _)) = sandboxes.iter().find(|(known, ..)| *known == layout) {
+        return Ok(entry.clone());
     }
 
-    let folder = tempfile::Builder::new().prefix("restriction-").tempdir()?;
-    let plan = match check_support(&SandboxSpec::default()) {
-        Ok(()) => SandboxPlan {
-            mounts: MountPlan::for_restriction(folder.path(), &layout)?.take_steps(),
-            ..Default::default()
-        },
-        Err(_) if FileRules::are_supported() => {
-            SandboxPlan { file_rules: Some(file_rules(&layout)?), ..Default::default() }
-        }
-        Err(error) => return Err(error),
-    };
-    plan.save(folder.path())?;
-    let folder = folder.keep();
-    plans.push((layout, folder.clone()));
-    Ok(folder)
-}
-
-/// Returns the rules that stand in for the mounts on a machine without user namespaces.
-fn file_rules(layout: &SandboxLayout) -> std::io::Result<FileRules> {
-    let hidden = layout.secrets();
-    let visible = layout.visible.iter().cloned().chain(secrets::system_folders());
-
-    let mut rules = FileRules::default();
-    for path in visible.flat_map(fs::canonicalize).filter(|path| path.parent().is_some()) {
-        allow_reading(&path, &hidden, &mut rules);
-    }
-    rules.writable.extend(DEVICES.into_iter().chain(["/dev/ptmx", "/dev/pts"]).map(Into::into));
-    rules.writable.push(writable_folder()?.into());
-    Ok(rules)
-}
-
-/// A rule holds for all that is below its path, so a folder with secrets is allowed entry by entry.
-fn allow_reading(path: &Path, hidden: &BTreeSet<PathBuf>, rules: &mut FileRules) {
-    if hidden.contains(path) || path.is_symlink() {
-        return;
-    }
-    if !hidden.iter().any(|secret| secret.starts_with(path)) {
-        return rules.readable.push(path.into());
-    }
-    rules.listed.push(path.into());
-    for entry in fs::read_dir(path).into_iter().flatten().flatten() {
-        allow_reading(&entry.path(), hidden, rules);
-    }
+    let files = FileReach::Hidden(Box::new(layout.clone()));
+    let sandbox = Sandbox::start(&Reach { network: NetworkReach::Agents, files, ..agents::reach() })?;
+    let entry = serde_json::to_string(&sandbox.entry()).map_err(std::io::Error::from)?;
+    sandboxes.push((layout, entry.clone(), sandbox));
+    Ok(entry)
 }

@@ -1,80 +1,71 @@
-//! Notes the hosts that a command has tried to reach besides its device.
+//! Notes the hosts that a program has tried to reach besides its device.
 //!
-//! In the command's network every address is local, so the kernel refuses each connection or datagram for which nothing
+//! In the program's network every address is local, so the kernel refuses each connection or datagram for which nothing
 //! listens. The keeper sees those refusals on the loopback interface.
 
 use std::collections::BTreeSet;
-use std::io::{self, PipeReader};
+use std::io::{self, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::unix::net::UnixStream;
 
 use etherparse::{LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{self, AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, sockopt};
-use serde::{Deserialize, Serialize};
 
-const DNS_PORT: u16 = 53;
-/// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
-const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
-const DNS_HEADER_BYTES: usize = 12;
+use crate::sandbox::blocked::{ATTEMPT_LIMIT, DNS_PORT, asked_name};
+use crate::sandbox::bpf::{self, Instruction};
+use crate::sandbox::{HostWatch, OtherHost};
+
 /// The type and the code of "port unreachable" in ICMP and in ICMPv6.
 const PORT_UNREACHABLE: [(u8, u8); 2] = [(3, 3), (1, 4)];
 /// Only the headers of a packet and the question of DNS are read.
 const READ_BYTES: usize = 1024;
 const BUFFER_BYTES: usize = 4 << 20;
-/// The number of hosts that are kept, in case the command scans a network.
-const HOST_LIMIT: usize = 64;
 
-/// A host that a command could not reach.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub enum OtherHost {
-    /// It has connected to this address, or has sent a datagram there.
-    Address(SocketAddr),
-    /// It has looked up this name in DNS.
-    Name(String),
-}
+/// Skips the packets of IPv4 that come from 127.0.0.0/8 and are not ICMP, which is nearly all traffic of agents.
+const BEYOND_LOOPBACK: [Instruction; 8] = [
+    bpf::load_byte(0),
+    bpf::jump_if_equal(0x45, 0, 5),
+    bpf::load_byte(9),
+    bpf::jump_if_equal(nix::libc::IPPROTO_ICMP as u32, 3, 0),
+    bpf::load_byte(12),
+    bpf::jump_if_equal(127, 0, 1),
+    bpf::end_with(0),
+    bpf::end_with(READ_BYTES as u32),
+];
 
-impl std::fmt::Display for OtherHost {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Address(address) => address.fmt(f),
-            Self::Name(name) => name.escape_debug().fmt(f),
-        }
-    }
-}
-
-impl OtherHost {
-    /// Returns whether this is a name of `host`. A resolver adds its search domains, so only the first label counts.
-    pub(super) fn is_name_of(&self, host: &str) -> bool {
-        let first_label = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
-        matches!(self, Self::Name(name) if first_label(name) == first_label(host))
-    }
-}
-
-/// Opens the socket that gets a copy of each packet in the network of this process.
-pub(super) fn open_socket() -> io::Result<OwnedFd> {
+/// Opens the socket that gets a copy of the packets in the network of this process.
+pub(super) fn open_socket(watch: HostWatch) -> io::Result<OwnedFd> {
     let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
     let packets = socket::socket(AddressFamily::Packet, SockType::Datagram, flags, SockProtocol::EthAll)?;
     socket::setsockopt(&packets, sockopt::RcvBuf, &BUFFER_BYTES)?;
+    if watch == HostWatch::BeyondLoopback {
+        bpf::filter_packets(packets.as_fd(), &BEYOND_LOOPBACK)?;
+    }
     Ok(packets)
 }
 
-/// Reads packets until the other end of `stop` is closed and none is left.
-pub(super) fn watch(packets: &OwnedFd, stop: &PipeReader) -> io::Result<Vec<OtherHost>> {
-    let mut traffic = Traffic::default();
+/// Reads packets, and answers each byte of `asker` with a line of JSON: the other hosts, or `null` without a socket.
+pub(super) fn watch(packets: Option<&OwnedFd>, watch: HostWatch, mut asker: &UnixStream) -> io::Result<()> {
+    let mut traffic = Traffic { skips_loopback: watch == HostWatch::BeyondLoopback, ..Traffic::default() };
     let mut buffer = [0; READ_BYTES];
     loop {
-        let mut ready = [packets.as_fd(), stop.as_fd()].map(|it| PollFd::new(it, PollFlags::POLLIN));
+        let sources = [asker.as_fd()].into_iter().chain(packets.map(AsFd::as_fd));
+        let mut ready = Vec::from_iter(sources.map(|it| PollFd::new(it, PollFlags::POLLIN)));
         match poll(&mut ready, PollTimeout::NONE) {
             Err(Errno::EINTR) => continue,
             result => result?,
         };
-        while let Ok(length) = socket::recv(packets.as_raw_fd(), &mut buffer, MsgFlags::empty()) {
+        while let Some(Ok(length)) =
+            packets.map(|it| socket::recv(it.as_raw_fd(), &mut buffer, MsgFlags::empty()))
+        {
             traffic.observe(&buffer[..length]);
         }
-        if ready[1].any() == Some(true) {
-            return Ok(traffic.other_hosts());
+        if ready[0].any() == Some(true) {
+            asker.read_exact(&mut [0])?;
+            writeln!(asker, "{}", serde_json::to_string(&packets.map(|_| traffic.other_hosts()))?)?;
         }
     }
 }
@@ -82,6 +73,7 @@ pub(super) fn watch(packets: &OwnedFd, stop: &PipeReader) -> io::Result<Vec<Othe
 /// What the packets have shown so far.
 #[derive(Default)]
 struct Traffic {
+    skips_loopback: bool,
     refused: Vec<OtherHost>,
     /// The sockets that have accepted a connection or sent a datagram. They exist in the sandbox, so a refusal means
     /// only that they were not open yet, or not any more.
@@ -121,21 +113,22 @@ impl Traffic {
         if server.port() != DNS_PORT {
             return self.note(OtherHost::Address(server));
         }
-        if let Some(name) = asked_name(udp.payload())
-            && !self.refused.iter().any(|known| known.is_name_of(&name))
-        {
+        if let Some(name) = asked_name(udp.payload()) {
             self.note(OtherHost::Name(name));
         }
     }
 
     fn note(&mut self, host: OtherHost) {
-        if self.refused.len() < HOST_LIMIT && !self.refused.contains(&host) && !self.is_inside(&host) {
+        if self.refused.len() < ATTEMPT_LIMIT && !self.refused.contains(&host) && !self.is_inside(&host) {
             self.refused.push(host);
         }
     }
 
     fn is_inside(&self, host: &OtherHost) -> bool {
         let OtherHost::Address(address) = host else { return false };
+        if self.skips_loopback && address.ip().is_loopback() {
+            return true;
+        }
         // For `localhost`, a client tries ::1 first.
         let is_localhost = address.ip() == Ipv6Addr::LOCALHOST
             && self.inside.contains(&(Ipv4Addr::LOCALHOST, address.port()).into());
@@ -156,19 +149,6 @@ fn parse(bytes: &[u8]) -> Option<(IpAddr, IpAddr, TransportSlice<'_>)> {
         LaxNetSlice::Arp(_) => return None,
     };
     Some((source, destination, packet.transport?))
-}
-
-/// Returns the name for whose address a query of DNS asks (RFC 1035, 4.1.2).
-fn asked_name(query: &[u8]) -> Option<String> {
-    let mut rest = query.get(DNS_HEADER_BYTES..)?;
-    let mut labels = Vec::new();
-    while let (&length @ 1.., after) = rest.split_first()? {
-        let (label, after) = after.split_at_checked(length.into())?;
-        labels.push(String::from_utf8_lossy(label));
-        rest = after;
-    }
-    let kind = u16::from_be_bytes(*rest.get(1..)?.first_chunk()?);
-    (ADDRESS_QUESTIONS.contains(&kind) && !labels.is_empty()).then(|| labels.join("."))
 }
 
 #[cfg(test)]
@@ -215,14 +195,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_question_for_an_address_names_a_host() {
-        let query = |name: &[u8], kind: u8| {
-            let content = [&[0; DNS_HEADER_BYTES], name, &[0, 0, kind, 0, 1]].concat();
-            refusal(&datagram((CLIENT, 40000), (PDU, DNS_PORT), &content))
-        };
-        let packets =
-            [query(b"\x04pdu2\x03lab", 1), query(b"\x04pdu2", 28), query(b"\x04arpa", 12), query(b"\x3f", 1)];
+    fn a_refused_question_names_its_host() {
+        let query = [&[0; 12][..], b"\x04pdu2\x03lab", &[0, 0, 1, 0, 1]].concat();
 
-        assert_eq!(other_hosts(&packets), ["pdu2.lab"]);
+        assert_eq!(
+            other_hosts(&[refusal(&datagram((CLIENT, 40000), (PDU, DNS_PORT), &query))]),
+            ["pdu2.lab"]
+        );
     }
 }

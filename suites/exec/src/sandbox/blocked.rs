@@ -1,0 +1,185 @@
+//! What the programs in a sandbox have tried in vain, and the options that would allow it.
+
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::{fmt, fs};
+
+use serde::{Deserialize, Serialize};
+
+/// An address to which no sandbox has a route. It is reserved for examples (RFC 5737).
+pub const ADDRESS_WITHOUT_ROUTE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
+
+pub(super) const DNS_PORT: u16 = 53;
+/// The number of attempts of one kind that are kept, in case a program scans a network.
+pub(super) const ATTEMPT_LIMIT: usize = 64;
+/// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
+const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
+const DNS_HEADER_BYTES: usize = 12;
+
+/// What a sandbox has blocked. Only a filter sees paths; namespaces hide those files instead.
+#[derive(Clone, Debug, Default)]
+pub struct BlockedAttempts {
+    /// The hosts besides the device.
+    pub hosts: Vec<OtherHost>,
+    /// The Unix sockets, named pipes and device files.
+    pub channels: BTreeSet<PathBuf>,
+    /// The read-only files that a program has tried to change.
+    pub changes: BTreeSet<PathBuf>,
+}
+
+/// A host that a program could not reach.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub enum OtherHost {
+    /// It has connected to this address, or has sent a datagram there.
+    Address(SocketAddr),
+    /// It has looked up this name in DNS.
+    Name(String),
+    /// It has used the device's own address without being redirected.
+    RealDevice(SocketAddr),
+    /// It does not let fencelab read the address, for example because it has become another user.
+    Unknown,
+}
+
+impl fmt::Display for OtherHost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Address(address) => address.fmt(f),
+            Self::Name(name) => name.escape_debug().fmt(f),
+            Self::RealDevice(address) => write!(
+                f,
+                "the real {address} (without user namespaces, a program that ignores LD_PRELOAD needs {{host}} and {{port}})"
+            ),
+            Self::Unknown => f.write_str("an address that fencelab could not read"),
+        }
+    }
+}
+
+impl BlockedAttempts {
+    /// Adds the attempts of another run, unless they are `known`.
+    pub fn add_new(&mut self, other: &Self, known: &Self) {
+        let mut hosts = other.hosts.clone();
+        hosts.retain(|host| !self.hosts.contains(host) && !known.hosts.contains(host));
+        self.hosts.extend(hosts);
+        self.channels.extend(other.channels.difference(&known.channels).cloned());
+        self.changes.extend(other.changes.difference(&known.changes).cloned());
+    }
+
+    /// Returns the other hosts as a list in words, unless there are none.
+    #[must_use]
+    pub fn host_list(&self) -> Option<String> {
+        (!self.hosts.is_empty())
+            .then(|| Vec::from_iter(self.hosts.iter().map(ToString::to_string)).join(", "))
+    }
+
+    /// Returns a sentence for the blocked sockets, and one for the blocked changes, if there were any.
+    #[must_use]
+    pub fn describe_paths(&self) -> Vec<String> {
+        let channels = first_paths(&self.channels).map(|paths| {
+            format!("the sandbox blocked {paths}; if the program needs that, add --allow-socket PATH")
+        });
+        let changes = first_paths(&self.changes).map(|paths| {
+            format!(
+                "the command could not change {paths}, because without user namespaces all files outside $TMPDIR are read-only"
+            )
+        });
+        channels.into_iter().chain(changes).collect()
+    }
+
+    /// Removes the names that a program looks up without meaning another host, and each repetition of a name.
+    pub(super) fn keep_other_names(&mut self, device_name: Option<&str>) {
+        if self.hosts.is_empty() {
+            return;
+        }
+        let own_name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        let domains =
+            search_domains(&fs::read_to_string("/etc/resolv.conf").unwrap_or_default(), own_name.trim());
+        let known = [own_name.trim(), "localhost"].into_iter().chain(device_name);
+        remove_known_names(&mut self.hosts, known.map(str::to_owned).collect(), &domains);
+    }
+}
+
+fn first_paths(paths: &BTreeSet<PathBuf>) -> Option<String> {
+    const SHOWN: usize = 3;
+    let shown = Vec::from_iter(
+        paths.iter().take(SHOWN).map(|path| path.to_string_lossy().escape_debug().to_string()),
+    );
+    let more = if paths.len() > SHOWN { " and others" } else { "" };
+    (!shown.is_empty()).then(|| shown.join(", ") + more)
+}
+
+/// Returns the domains that a resolver appends to a name (resolv.conf(5)).
+fn search_domains(settings: &str, own_name: &str) -> Vec<String> {
+    let lines =
+        settings.lines().filter_map(|line| line.strip_prefix("search").or(line.strip_prefix("domain")));
+    let own_domain = own_name.split_once('.').map(|(_, domain)| domain);
+    lines.flat_map(str::split_whitespace).chain(own_domain).map(normal_name).collect()
+}
+
+fn normal_name(name: &str) -> String {
+    name.trim_end_matches('.').to_ascii_lowercase()
+}
+
+fn remove_known_names(hosts: &mut Vec<OtherHost>, mut known: Vec<String>, domains: &[String]) {
+    hosts.retain(|host| {
+        let OtherHost::Name(name) = host else { return true };
+        let is_new = !known.iter().any(|known| is_same_name(name, known, domains));
+        known.extend(is_new.then(|| name.clone()));
+        is_new
+    });
+}
+
+/// Returns whether two names differ at most by one search domain.
+fn is_same_name(one: &str, other: &str, domains: &[String]) -> bool {
+    let (one, other) = (normal_name(one), normal_name(other));
+    one == other
+        || domains
+            .iter()
+            .any(|domain| one == format!("{other}.{domain}") || other == format!("{one}.{domain}"))
+}
+
+/// Returns the name for whose address a query of DNS asks (RFC 1035, 4.1.2).
+pub(super) fn asked_name(query: &[u8]) -> Option<String> {
+    let mut rest = query.get(DNS_HEADER_BYTES..)?;
+    let mut labels = Vec::new();
+    while let (&length @ 1.., after) = rest.split_first()? {
+        let (label, after) = after.split_at_checked(length.into())?;
+        labels.push(String::from_utf8_lossy(label));
+        rest = after;
+    }
+    let kind = u16::from_be_bytes(*rest.get(1..)?.first_chunk()?);
+    (ADDRESS_QUESTIONS.contains(&kind) && !labels.is_empty()).then(|| labels.join("."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn other_names(asked: &str, device: &str) -> String {
+        let mut hosts = Vec::from_iter(asked.split(' ').map(|name| OtherHost::Name(name.to_owned())));
+        let domains = search_domains("nameserver 192.0.2.53\nsearch rack1.example.\n", "runner");
+        remove_known_names(&mut hosts, vec![device.to_owned()], &domains);
+        BlockedAttempts { hosts, ..BlockedAttempts::default() }.host_list().unwrap_or_default()
+    }
+
+    #[test]
+    fn a_name_that_only_begins_like_the_device_is_another_host() {
+        assert_eq!(other_names("pdu.rack2.example", "pdu.rack1.example"), "pdu.rack2.example");
+        assert_eq!(other_names("pdu.rack2.example", "pdu"), "pdu.rack2.example");
+    }
+
+    #[test]
+    fn a_search_domain_makes_no_other_host() {
+        assert_eq!(other_names("PDU.rack1.example pdu", "pdu"), "");
+        assert_eq!(other_names("vault.rack1.example vault", "pdu"), "vault.rack1.example");
+    }
+
+    #[test]
+    fn only_a_question_for_an_address_names_a_host() {
+        let name =
+            |name: &[u8], kind: u8| asked_name(&[&[0; DNS_HEADER_BYTES], name, &[0, 0, kind, 0, 1]].concat());
+
+        assert_eq!(name(b"\x04pdu2\x03lab", 28).as_deref(), Some("pdu2.lab"));
+        assert_eq!((name(b"\x04arpa", 12), name(b"\x3f", 1)), (None, None));
+    }
+}

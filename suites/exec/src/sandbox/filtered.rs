@@ -1,0 +1,218 @@
+//! Sandboxes for a machine without user namespaces. They need no privilege that a container withholds.
+//!
+//! - A seccomp filter asks a thread of this process about each call that names a peer or opens a file for writing.
+//! - Landlock takes away the device files, and the files that are hidden or read-only.
+//! - A preloaded library leads the device's address to fencelab's socket. It only redirects, and protects nothing.
+
+mod caller;
+mod calls;
+mod file_policy;
+mod file_rules;
+mod listener;
+mod network_policy;
+mod supervisor;
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, PipeWriter, Read};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Arc, LazyLock, OnceLock, mpsc};
+
+use fencelab_serve::{Network, Redirect, SocketList};
+use serde::{Deserialize, Serialize};
+
+use self::caller::Caller;
+use self::calls::AskedCalls;
+use self::file_policy::FilePolicy;
+use self::network_policy::NetworkPolicy;
+use self::supervisor::Supervisor;
+use super::kernel_rules::FileRules;
+use super::plan::EntryPlan;
+use super::reach::{AUTHORITY_FILE, HOSTS_FILE};
+use super::{
+    BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, agents, bpf, channels,
+};
+use crate::home::PRELOAD_VARIABLE;
+use crate::namespaces::step;
+use crate::programs::is_program;
+
+/// The compiled `preload/redirect.rs`. It is empty on a system without the GNU C library.
+const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/redirect.so"));
+const LIBRARY_FILE: &str = "redirect.so";
+/// The variables that the library reads.
+const REDIRECTS_VARIABLE: &str = "FENCELAB_REDIRECTS";
+const WRAPPERS_VARIABLE: &str = "FENCELAB_WRAPPERS";
+
+/// The sockets of the sandbox that agents share.
+static AGENT_SOCKETS: LazyLock<Arc<SocketList>> = LazyLock::new(Arc::default);
+
+#[derive(Debug)]
+pub(super) struct FilteredSandbox {
+    pub(super) entry: SandboxEntry,
+    /// It is `None` if the program finds fencelab's sockets in the machine's network.
+    sockets: Option<Arc<SocketList>>,
+    /// The redirect by which the device answers a ping.
+    ping: Option<Redirect>,
+    supervisor: Arc<Supervisor>,
+    /// The supervisor ends when this is closed. From then on, the kernel refuses each call that it was asked about.
+    _running: PipeWriter,
+}
+
+/// What the helper does in place of joining namespaces.
+#[derive(Debug, Deserialize, Serialize)]
+pub(super) struct FilterPlan {
+    rules: FileRules,
+    asked: AskedCalls,
+    has_library: bool,
+}
+
+impl FilteredSandbox {
+    pub(super) fn start(folder: &Path, reach: &Reach) -> io::Result<Self> {
+        let network =
+            if reach.network == NetworkReach::Agents { agents::reach().network } else { reach.network };
+        let sockets = match (network, &reach.device) {
+            (_, Some(_)) => Some(Arc::new(SocketList::with_redirects())),
+            (NetworkReach::Host, None) => None,
+            (NetworkReach::Own(HostWatch::BeyondLoopback), None) => Some(Arc::clone(&AGENT_SOCKETS)),
+            (_, None) => Some(Arc::default()),
+        };
+
+        let mut plan = EntryPlan::new(reach);
+        plan.add_temporary_folder(folder, reach)?;
+        let (wrappers, replacements) = sort_replacements(folder, reach)?;
+        let has_library = reach.device.is_some() || !wrappers.is_empty();
+        if has_library {
+            fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
+            plan.variables.push((WRAPPERS_VARIABLE.to_owned(), wrappers));
+        }
+        let asked = AskedCalls {
+            every_send: reach.watch() == HostWatch::Every,
+            every_open: !replacements.is_empty(),
+            changes: matches!(reach.files, FileReach::Private),
+            allows_every_family: network == NetworkReach::Host,
+        };
+        plan.filter = Some(FilterPlan { rules: file_rules::for_reach(reach)?, asked, has_library });
+        plan.save(folder)?;
+
+        // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
+        fencelab_base::process::adopt_orphans()?;
+        let network_policy =
+            NetworkPolicy::new(network, reach.device.as_ref(), sockets.clone().unwrap_or_default());
+        let (supervisor, _running) =
+            Supervisor::start(folder, network_policy, FilePolicy::new(folder, reach, replacements))?;
+        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let ping =
+            reach.device.as_ref().map(|device| Redirect { shown: SocketAddr::new(device.address, 0), local });
+        let entry =
+            SandboxEntry { folder: folder.to_owned(), namespaces: Vec::new(), keeper_for_forks: None };
+        Ok(Self { entry, sockets, ping, supervisor, _running })
+    }
+
+    pub(super) fn network(&self) -> Network {
+        self.sockets.clone().map(Network::of_list).unwrap_or_default()
+    }
+
+    pub(super) fn variables(&self) -> BTreeMap<String, String> {
+        let redirects = self.sockets.iter().flat_map(|sockets| sockets.redirects()).chain(self.ping);
+        let lines =
+            String::from_iter(redirects.map(|Redirect { shown, local }| format!("{shown}\n{local}\n")));
+        BTreeMap::from_iter((!lines.is_empty()).then(|| (REDIRECTS_VARIABLE.to_owned(), lines)))
+    }
+
+    pub(super) fn blocked(&self) -> BlockedAttempts {
+        self.supervisor.blocked()
+    }
+}
+
+/// Returns the library's table of the programs that have wrappers, and the files that the supervisor opens in the place of others.
+fn sort_replacements(folder: &Path, reach: &Reach) -> io::Result<(OsString, Vec<(PathBuf, PathBuf)>)> {
+    let (mut wrappers, mut files) = (OsString::new(), Vec::new());
+    let own_folder = channels::own_folder();
+    for (file, place) in &reach.replacements {
+        if own_folder.as_ref().is_some_and(|own| {
+            place.parent().is_some_and(|it| it.canonicalize().is_ok_and(|it| it.starts_with(own)))
+        }) {
+            fs::remove_file(place)?;
+            symlink(file, place)?;
+        } else if is_program(place) {
+            wrappers.extend([place.as_os_str(), "\n".as_ref(), file.as_os_str(), "\n".as_ref()]);
+        } else if file != place {
+            files.push((file.clone(), place.clone()));
+        }
+    }
+    files.extend(reach.has_own_hosts().then(|| (folder.join(HOSTS_FILE), "/etc/hosts".into())));
+    let bundles = reach.bundles.iter().filter(|bundle| bundle.exists());
+    files.extend(bundles.map(|bundle| (folder.join(AUTHORITY_FILE), bundle.clone())));
+    Ok((wrappers, files))
+}
+
+impl FilterPlan {
+    /// Restricts this thread, which has to become the program, and hands the filter's listener to the supervisor.
+    pub(super) fn enforce(&self, folder: &Path, command: &mut Command) -> io::Result<()> {
+        if self.has_library {
+            let given =
+                command.get_envs().find(|(name, _)| *name == PRELOAD_VARIABLE).and_then(|(_, value)| value);
+            let mut libraries = given
+                .map(ToOwned::to_owned)
+                .or_else(|| std::env::var_os(PRELOAD_VARIABLE))
+                .unwrap_or_default();
+            libraries.extend([
+                if libraries.is_empty() { "" } else { ":" }.as_ref(),
+                folder.join(LIBRARY_FILE).as_os_str(),
+            ]);
+            command.env(PRELOAD_VARIABLE, libraries);
+        }
+
+        // Under the filter, sending the listener would itself wait for an answer. So another thread sends it.
+        let (sender, receiver) = mpsc::channel();
+        let folder = folder.to_owned();
+        let courier = std::thread::Builder::new()
+            .spawn(move || supervisor::hand_over(&folder, &receiver.recv().map_err(io::Error::other)?))?;
+        self.rules.enforce()?;
+        let listener =
+            step("installing the filter for system calls", bpf::filter_system_calls(&self.asked.program()))?;
+        sender.send(listener).map_err(io::Error::other)?;
+        step("reaching fencelab", courier.join().unwrap_or_else(|_| Err(io::ErrorKind::Interrupted.into())))
+    }
+}
+
+/// Checks that this machine allows such a sandbox, or returns why not.
+pub(super) fn check_support() -> Result<(), String> {
+    static SUPPORT: OnceLock<Result<(), String>> = OnceLock::new();
+    SUPPORT.get_or_init(find_obstacle).clone()
+}
+
+fn find_obstacle() -> Result<(), String> {
+    if calls::ARCHITECTURE.is_none() || LIBRARY.is_empty() {
+        return Err("it needs x86-64 or AArch64, and the GNU C library".to_owned());
+    }
+    if !FileRules::are_supported() {
+        return Err("it needs Landlock, which came with Linux 5.13".to_owned());
+    }
+    // A filter holds only for the thread that installs it.
+    let allow_all = [bpf::end_with(nix::libc::SECCOMP_RET_ALLOW)];
+    let trial = std::thread::spawn(move || bpf::filter_system_calls(&allow_all).map(drop)).join();
+    if let Ok(Err(error)) = trial {
+        return Err(format!("seccomp refuses a listener, as it does inside another such sandbox: {error}"));
+    }
+    let scope = fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
+    if matches!(scope.trim(), "2" | "3") || !Caller::can_read_memory() {
+        return Err(
+            "it has to read the memory of its child processes, which kernel.yama.ptrace_scope may forbid"
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
+
+/// Returns whether a program may load the library. A script may, and so may a file that cannot be read.
+pub(super) fn loads_library(program: &Path) -> bool {
+    let mut start = Vec::new();
+    let is_read = File::open(program).and_then(|file| file.take(4096).read_to_end(&mut start)).is_ok();
+    // The path of the loader follows the program headers.
+    !is_read || !start.starts_with(b"\x7fELF") || String::from_utf8_lossy(&start).contains("/ld-linux")
+}

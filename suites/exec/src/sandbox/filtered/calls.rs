@@ -1,0 +1,186 @@
+//! The system calls that the filter asks about: where their arguments are, and the program that selects them.
+
+use nix::libc::{self, c_long};
+use serde::{Deserialize, Serialize};
+
+use crate::sandbox::bpf::{self, Instruction};
+
+/// The kernel's name for the system calls of this processor (linux/audit.h).
+pub(super) const ARCHITECTURE: Option<u32> = if cfg!(target_arch = "x86_64") {
+    Some(0xc000_003e)
+} else if cfg!(target_arch = "aarch64") {
+    Some(0xc000_00b7)
+} else {
+    None
+};
+/// The flags with which an open may change a file.
+pub(super) const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
+
+/// The calls of the x32 ABI have the same architecture, and numbers from here on.
+const FIRST_FOREIGN_CALL: u32 = 0x4000_0000;
+/// It has this number on all processors, but only some have a constant for it.
+const FCHMODAT2: c_long = 452;
+/// The calls that would get past the filter. Programs fall back to older ones.
+const MISSING_CALLS: [c_long; 3] = [libc::SYS_io_uring_setup, libc::SYS_openat2, FCHMODAT2];
+const SOCKET_CALLS: [c_long; 5] =
+    [libc::SYS_bind, libc::SYS_connect, libc::SYS_listen, libc::SYS_sendmmsg, libc::SYS_sendmsg];
+/// The families of sockets whose addresses the supervisor understands.
+const FAMILIES: [i32; 4] = [libc::AF_UNIX, libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK];
+
+const ALLOW: Instruction = bpf::end_with(libc::SECCOMP_RET_ALLOW);
+const ASK: Instruction = bpf::end_with(libc::SECCOMP_RET_USER_NOTIF);
+
+/// What a call does to the file at one of its paths.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum PathUse {
+    /// It opens the file. The flags and the mode follow the path.
+    Open,
+    /// It makes a named pipe or a device file.
+    MakeNode,
+    /// It makes an entry in a folder, and fails if that exists.
+    Create,
+    /// It removes an entry from a folder.
+    Remove,
+    /// It makes or replaces an entry.
+    Replace,
+    /// It changes a file that exists, or the target of a link.
+    Change,
+}
+
+/// A path among the arguments of a call.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PathArgument {
+    pub(super) call: c_long,
+    /// The position of the path. If `has_folder`, the descriptor of the folder in which it starts comes before it.
+    pub(super) position: usize,
+    pub(super) has_folder: bool,
+    pub(super) usage: PathUse,
+}
+
+const fn at(call: c_long, position: usize, usage: PathUse) -> PathArgument {
+    PathArgument { call, position, has_folder: true, usage }
+}
+
+const fn plain(call: c_long, position: usize, usage: PathUse) -> PathArgument {
+    PathArgument { call, position, has_folder: false, usage }
+}
+
+const PATH_ARGUMENTS: &[PathArgument] = &[
+    at(libc::SYS_openat, 1, PathUse::Open),
+    at(libc::SYS_mknodat, 1, PathUse::MakeNode),
+    at(libc::SYS_mkdirat, 1, PathUse::Create),
+    at(libc::SYS_symlinkat, 2, PathUse::Create),
+    at(libc::SYS_linkat, 3, PathUse::Create),
+    at(libc::SYS_unlinkat, 1, PathUse::Remove),
+    at(libc::SYS_renameat2, 1, PathUse::Remove),
+    at(libc::SYS_renameat2, 3, PathUse::Replace),
+    at(libc::SYS_fchmodat, 1, PathUse::Change),
+    at(libc::SYS_fchownat, 1, PathUse::Change),
+    at(libc::SYS_utimensat, 1, PathUse::Change),
+    plain(libc::SYS_truncate, 0, PathUse::Change),
+    plain(libc::SYS_setxattr, 0, PathUse::Change),
+    plain(libc::SYS_lsetxattr, 0, PathUse::Change),
+    plain(libc::SYS_removexattr, 0, PathUse::Change),
+    plain(libc::SYS_lremovexattr, 0, PathUse::Change),
+];
+
+/// The forms that newer processors do not have.
+#[cfg(target_arch = "x86_64")]
+const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[
+    plain(libc::SYS_open, 0, PathUse::Open),
+    plain(libc::SYS_mknod, 0, PathUse::MakeNode),
+    plain(libc::SYS_creat, 0, PathUse::Replace),
+    plain(libc::SYS_mkdir, 0, PathUse::Create),
+    plain(libc::SYS_symlink, 1, PathUse::Create),
+    plain(libc::SYS_link, 1, PathUse::Create),
+    plain(libc::SYS_unlink, 0, PathUse::Remove),
+    plain(libc::SYS_rmdir, 0, PathUse::Remove),
+    plain(libc::SYS_rename, 0, PathUse::Remove),
+    plain(libc::SYS_rename, 1, PathUse::Replace),
+    at(libc::SYS_renameat, 1, PathUse::Remove),
+    at(libc::SYS_renameat, 3, PathUse::Replace),
+    plain(libc::SYS_chmod, 0, PathUse::Change),
+    plain(libc::SYS_chown, 0, PathUse::Change),
+    plain(libc::SYS_lchown, 0, PathUse::Change),
+];
+#[cfg(not(target_arch = "x86_64"))]
+const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[];
+
+pub(super) fn path_arguments() -> impl Iterator<Item = &'static PathArgument> {
+    PATH_ARGUMENTS.iter().chain(OLDER_PATH_ARGUMENTS)
+}
+
+/// The calls that only some sandboxes have to see. Each question costs two switches between processes.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(super) struct AskedCalls {
+    /// Also a send without an address, which may hold a question for DNS.
+    pub(super) every_send: bool,
+    /// Also an open for reading, whose file may have to be replaced.
+    pub(super) every_open: bool,
+    /// The calls that change files without opening them.
+    pub(super) changes: bool,
+    pub(super) allows_every_family: bool,
+}
+
+impl AskedCalls {
+    /// Returns the filter. It reads a `seccomp_data`: the number of the call, the architecture, and the arguments.
+    pub(super) fn program(self) -> Vec<Instruction> {
+        let mut program = vec![
+            bpf::load_word(4),
+            bpf::jump_if_equal(ARCHITECTURE.unwrap_or_default(), 0, 2),
+            bpf::load_word(0),
+            bpf::jump_if_at_least(FIRST_FOREIGN_CALL, 0, 1),
+            refuse(libc::ENOSYS),
+        ];
+        for (call, rule) in self.rules() {
+            program.push(bpf::jump_if_equal(call as u32, 0, rule.len() as u8));
+            program.extend(rule);
+        }
+        program.push(ALLOW);
+        program
+    }
+
+    /// Returns the instructions for each call. All their paths end the filter.
+    fn rules(self) -> Vec<(c_long, Vec<Instruction>)> {
+        let mut rules = Vec::from(SOCKET_CALLS.map(|call| (call, vec![ASK])));
+        rules.extend(MISSING_CALLS.map(|call| (call, vec![refuse(libc::ENOSYS)])));
+
+        let unless_without_address = vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK];
+        rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { unless_without_address }));
+        if !self.allows_every_family {
+            let known =
+                FAMILIES.into_iter().flat_map(|family| [bpf::jump_if_equal(family as u32, 0, 1), ALLOW]);
+            let rule = [load_argument(0)].into_iter().chain(known).chain([refuse(libc::EAFNOSUPPORT)]);
+            rules.push((libc::SYS_socket, rule.collect()));
+        }
+
+        for argument in path_arguments() {
+            if argument.usage == PathUse::Open {
+                rules.push((argument.call, self.rule_for_open(argument.position)));
+            } else if self.changes || argument.usage == PathUse::MakeNode {
+                rules.push((argument.call, vec![ASK]));
+            }
+        }
+        rules
+    }
+
+    fn rule_for_open(self, path: usize) -> Vec<Instruction> {
+        // The virtual clock opens its bell before each wait.
+        let mut rule =
+            vec![load_argument(path + 2), bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 0, 1), ALLOW];
+        if !self.every_open {
+            rule.extend([load_argument(path + 1), bpf::jump_if_any_bit(WRITING_FLAGS as u32, 1, 0), ALLOW]);
+        }
+        rule.push(ASK);
+        rule
+    }
+}
+
+/// Loads the lower half of an argument. Both processors store that half first.
+fn load_argument(position: usize) -> Instruction {
+    bpf::load_word(16 + 8 * position as u32)
+}
+
+fn refuse(error: i32) -> Instruction {
+    bpf::end_with(libc::SECCOMP_RET_ERRNO | error as u32)
+}

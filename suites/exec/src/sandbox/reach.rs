@@ -1,0 +1,203 @@
+//! The value that says what a program may reach.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, Ipv4Addr};
+use std::os::fd::AsFd;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+
+use super::SandboxLayout;
+
+/// The file in the folder of a sandbox that may stand for `/etc/hosts`.
+pub(super) const HOSTS_FILE: &str = "hosts";
+/// The file there with the certificate of the lab's authority.
+pub(super) const AUTHORITY_FILE: &str = "authority.pem";
+/// The device files that lead nowhere, and that every program gets.
+pub(super) const DEVICES: [&str; 6] =
+    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+
+/// The sockets, and the folders of sockets, through which a program looks up users and hosts, or writes to the system's
+/// log. None of them leads to a device.
+const SYSTEM_SERVICES: [&str; 11] = [
+    "/dev/log",
+    "/run/nslcd",
+    "/run/samba/winbindd",
+    "/run/systemd/journal/dev-log",
+    "/run/systemd/journal/socket",
+    "/run/systemd/journal/stdout",
+    "/run/systemd/resolve/io.systemd.Resolve",
+    "/run/systemd/userdb",
+    "/run/winbindd",
+    "/var/lib/sss/pipes/nss",
+    "/var/lib/samba/winbindd_privileged",
+];
+
+/// What a program may reach. By default that is its ordinary files and the sockets that fencelab serves to it: no other
+/// address, and none of the machine's Unix sockets, named pipes and device files.
+#[derive(Clone, Debug, Default)]
+pub struct Reach {
+    /// Its network.
+    pub network: NetworkReach,
+    /// The device, if the program addresses it by its own address or port, and has to be redirected.
+    pub device: Option<FixedDevice>,
+    /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
+    pub has_all_sockets: bool,
+    /// Whether it keeps the sockets, pipes and terminals that it inherits besides its standard streams.
+    pub keeps_descriptors: bool,
+    /// The sockets, named pipes and device files that it may use anyway. A folder stands for all that is below it.
+    pub allowed: Vec<PathBuf>,
+    /// Its files.
+    pub files: FileReach,
+    /// The files of trusted certificates in which the lab's authority replaces all others.
+    pub bundles: BTreeSet<PathBuf>,
+    /// Files that appear in the place of others, as pairs of the file and the place.
+    pub replacements: Vec<(PathBuf, PathBuf)>,
+}
+
+/// The addresses that a program may reach.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum NetworkReach {
+    /// Only the sockets of [its sandbox's network](super::Sandbox::network), and the servers that it starts itself.
+    Own(HostWatch),
+    /// The same as in the [sandbox that agents share](super::agents).
+    Agents,
+    /// All that this machine reaches, except for a [fixed device](Reach::device).
+    Host,
+}
+
+impl Default for NetworkReach {
+    fn default() -> Self {
+        Self::Own(HostWatch::Every)
+    }
+}
+
+/// Which attempts to reach another host are [noted](super::Sandbox::blocked).
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub enum HostWatch {
+    /// All of them. Every address may then be a local one, so a server must not listen on all addresses.
+    Every,
+    /// Those beyond loopback, as far as the machine allows. Cases send agents to closed ports of loopback on purpose.
+    BeyondLoopback,
+    /// None.
+    Nothing,
+}
+
+/// A device as a program knows it.
+#[derive(Clone, Debug)]
+pub struct FixedDevice {
+    /// Its host name, which leads to `address`.
+    pub name: Option<String>,
+    /// Its address.
+    pub address: IpAddr,
+}
+
+impl FixedDevice {
+    /// A device that has its standard ports on 127.0.0.1.
+    pub const LOCAL: Self = Self { name: None, address: IpAddr::V4(Ipv4Addr::LOCALHOST) };
+}
+
+/// The ordinary files that a program may use.
+#[derive(Clone, Debug, Default)]
+pub enum FileReach {
+    /// It reads and writes the user's files.
+    #[default]
+    Shared,
+    /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder.
+    Private,
+    /// It sees neither the user's home nor other secrets.
+    Hidden(Box<SandboxLayout>),
+}
+
+impl Reach {
+    /// Returns the reach of a user's own command, which also gets ssh-agent and the user's terminal.
+    #[must_use]
+    pub fn of_command(has_host_network: bool, allowed: &[PathBuf]) -> Self {
+        let ssh_agent = std::env::var_os("SSH_AUTH_SOCK").map(PathBuf::from);
+        let allowed = allowed.iter().cloned().chain(ssh_agent).chain(own_terminals()).collect();
+        let network = if has_host_network { NetworkReach::Host } else { NetworkReach::default() };
+        Self { network, allowed, ..Self::default() }
+    }
+
+    /// Returns whether there is nothing to protect or to redirect.
+    pub(super) fn is_unlimited(&self) -> bool {
+        self.network == NetworkReach::Host
+            && self.has_all_sockets
+            && self.device.is_none()
+            && self.replacements.is_empty()
+    }
+
+    pub(super) fn layout(&self) -> Option<&SandboxLayout> {
+        if let FileReach::Hidden(layout) = &self.files { Some(layout) } else { None }
+    }
+
+    pub(super) fn needs_namespaces(&self) -> bool {
+        self.layout().is_some_and(|layout| layout.needs_namespaces)
+    }
+
+    pub(super) fn watch(&self) -> HostWatch {
+        if let NetworkReach::Own(watch) = self.network { watch } else { HostWatch::Nothing }
+    }
+
+    /// Returns the sockets, named pipes and device files that the program may use, by their given and their real paths.
+    pub(super) fn allowed_paths(&self) -> BTreeSet<PathBuf> {
+        let services = SYSTEM_SERVICES.into_iter().filter(|_| self.layout().is_none()).map(PathBuf::from);
+        let given = services.chain(self.allowed.iter().flat_map(std::path::absolute));
+        given.filter_map(|path| Some([path.canonicalize().ok()?, path])).flatten().collect()
+    }
+
+    pub(super) fn has_own_hosts(&self) -> bool {
+        self.device.as_ref().is_some_and(|device| device.name.is_some())
+            || self.layout().is_some_and(|layout| layout.has_own_hosts)
+    }
+
+    /// Writes the files that replace those of the machine into the folder of a sandbox.
+    pub(super) fn write_files(&self, folder: &Path) -> io::Result<()> {
+        if !self.bundles.is_empty() {
+            fs::write(folder.join(AUTHORITY_FILE), fencelab_serve::authority_certificate()?)?;
+        }
+        let lines = match &self.device {
+            Some(FixedDevice { name: Some(name), address }) => {
+                hosts_file(name, *address, &fs::read_to_string("/etc/hosts").unwrap_or_default())
+            }
+            _ => String::new(),
+        };
+        fs::write(folder.join(HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
+    }
+}
+
+/// Returns the path of the terminal from which the user runs this program. Another terminal among the standard streams,
+/// such as a serial port, is not the user's.
+fn own_terminals() -> Vec<PathBuf> {
+    let (input, output, errors) = (io::stdin(), io::stdout(), io::stderr());
+    let streams = [input.as_fd(), output.as_fd(), errors.as_fd()].into_iter();
+    streams.filter(|stream| nix::unistd::tcgetpgrp(stream).is_ok()).flat_map(nix::unistd::ttyname).collect()
+}
+
+/// Returns the lines of `/etc/hosts`: the name of the device, and the machine's own lines without that name.
+fn hosts_file(name: &str, address: IpAddr, original: &str) -> String {
+    let mut text = format!("{address} {name}\n");
+    for line in original.lines() {
+        let entry = line.split('#').next().unwrap_or_default();
+        let words = Vec::from_iter(entry.split_whitespace().filter(|word| !word.eq_ignore_ascii_case(name)));
+        if words.len() > 1 {
+            text += &(words.join(" ") + "\n");
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hosts_of_the_machine_stay_without_the_name_of_the_device() {
+        let original = "192.0.2.5 PDU7\n192.0.2.6 pdu8 pdu7 # rack 1\n# 192.0.2.7 old\n";
+
+        let text = hosts_file("pdu7", FixedDevice::LOCAL.address, original);
+
+        assert_eq!(text, "127.0.0.1 pdu7\n192.0.2.6 pdu8\n");
+    }
+}
