@@ -28,7 +28,7 @@ start_nodes() {
 
     for node in 1 2; do
         ip -n "node$node" address add "10.77.0.$node/24" dev eth0
-        exec {output}< <(ip netns exec "node$node" "$fencelab" bench node --listen "10.77.0.$node:$port" 2>&1)
+        exec {output}< <(ip netns exec "node$node" "$fencelab" bench node --expose --listen "10.77.0.$node:$port" 2>&1)
         read -r -u "$output"
     done
 }

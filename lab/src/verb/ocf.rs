@@ -127,6 +127,13 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
             "resource agents run as root, so this command needs root too; use sudo",
         ));
     }
+    if !fencelab_cluster_suites::ocf::can_make_sandbox() {
+        return Err(VerbError::new(
+            ExitKind::Untested,
+            "resource agents run in namespaces of their own, which root may not make here. In Docker, add `--cap-add \
+             SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --security-opt systempaths=unconfined`",
+        ));
+    }
     if let Some(text) = &args.shell {
         let ended: Result<Vec<_>, _> =
             recipes.iter().map(|recipe| fencelab_cluster_suites::ocf::shell(recipe, text).status()).collect();

@@ -200,7 +200,7 @@ fn ipoib_means_the_real_one_where_the_hosts_have_it() {
     // Nodes that were started by hand on Ethernet find it too.
     let node = |node| {
         let listen = format!("{}:7400", NodeNamespaces::address(node));
-        let script = format!("exec {} bench node --listen {listen}", env!("CARGO_BIN_EXE_fencelab"));
+        let script = format!("exec {} bench node --expose --listen {listen}", env!("CARGO_BIN_EXE_fencelab"));
         let process = ProcessGroup::spawn(hosts.shell(node, &script)).unwrap();
         wait_until("the node listens", || hosts.run_on(node, "ss -ltn").contains(":7400"));
         (process, format!("--node {listen}"))

@@ -18,6 +18,7 @@ mod hunt;
 mod isolation;
 mod learn;
 mod lines;
+mod machine;
 #[path = "../manual/peers.rs"]
 mod manual;
 mod network;

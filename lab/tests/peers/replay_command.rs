@@ -3,6 +3,7 @@
 mod scripts;
 mod under_faults;
 mod ways_out;
+mod without_namespaces;
 
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Snmpd, SnmpdSetup, Sshd};
 

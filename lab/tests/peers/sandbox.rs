@@ -154,7 +154,7 @@ fn without_namespaces_an_agent_is_not_tested() {
         let output = machine.test(without_namespaces(), device);
         let text = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            text.contains("not tested: the agent needs a sandbox") && text.contains("enable user namespaces"),
+            text.contains("not tested: the agent needs a sandbox") && text.contains("To allow user namespaces"),
             "{text}"
         );
         assert_eq!(output.code, Some(UNTESTED), "{text}");
@@ -171,11 +171,9 @@ fn a_confined_agent_is_refused_where_it_can_have_no_sandbox() {
     assert!(for_lab.unwrap_err().contains("test it without --lab"));
     let script = format!("echo action=status | {}", machine.agent.display());
     let address = machine.server.local_addr().unwrap().to_string();
-    for verb in [&["record", "--link", "http", "--device", &address][..], &["replay", "none.jsonl"]] {
-        let output = run(without_namespaces()
-            .args(verb)
-            .args(["--", "sh", "-c", &script])
-            .current_dir(&machine.folder));
+    let record = ["record", "--link", "http", "--device", &address, "--host-network"];
+    for verb in [&record[..], &["replay", "none.jsonl"]] {
+        let output = run(fencelab().args(verb).args(["--", "sh", "-c", &script]).current_dir(&machine.folder));
         assert!(output.code == Some(4) && output.stderr.contains("only in a sandbox"), "{}", output.text());
     }
 }

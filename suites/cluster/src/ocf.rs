@@ -22,6 +22,6 @@ pub use action::OcfAction;
 pub use inside::{PlayError, play_from_stdin};
 pub use property::OcfProperty;
 pub use recipe::{Recipe, RecipeError};
-pub use sandbox::shell;
+pub use sandbox::{can_make_sandbox, shell};
 pub use search::{AgentReport, OcfFinding, OcfSearch};
 pub use step::{CaseStep, FindingCondition, StepError};

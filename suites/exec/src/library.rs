@@ -15,7 +15,7 @@ use crate::plugin;
 use crate::process::{self, ProcessOutput};
 use crate::sandbox::SandboxEntry;
 use crate::shebang;
-use crate::testability::is_confined;
+use crate::testability::{is_confined, sandbox_for_metadata};
 
 const PROBE: &str = include_str!("library/probe.py");
 /// Code that runs the probe in a namespace of its own, so that `__main__` is left to the script.
@@ -38,7 +38,7 @@ pub fn query(
     for _ in 0..ATTEMPT_LIMIT {
         let folders = observed::library_folders(path);
         let sandbox = (wants_sandbox || is_confined(path))
-            .then(|| agent_sandbox::for_metadata(path, environment, &Default::default()));
+            .then(|| agent_sandbox::for_metadata(path, environment, &sandbox_for_metadata(path)));
         let sandbox = sandbox.transpose().map_err(|error| format!("not tested: {error}"))?;
         let id = sandbox.as_ref().and_then(|sandbox| sandbox.entry().cloned());
         let answer = probe(path, environment, id.clone());

@@ -56,6 +56,12 @@ pub fn sandbox_of_program(program: &Path) -> Option<SandboxSpec> {
     (has_fixed_port || is_confined(program)).then(|| SandboxSpec { has_fixed_port, ..SandboxSpec::default() })
 }
 
+/// Returns the sandbox in which a program is asked for its metadata. Only a confined program needs namespaces for that.
+#[must_use]
+pub fn sandbox_for_metadata(program: &Path) -> SandboxSpec {
+    SandboxSpec { has_fixed_port: !is_confined(program), ..SandboxSpec::default() }
+}
+
 /// Returns the interpreter that a script names, if this machine lacks it.
 #[must_use]
 pub fn missing_interpreter(program: &Path) -> Option<String> {

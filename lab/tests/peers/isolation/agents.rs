@@ -8,6 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use crate::fixture::{Exit, Fixture, Run};
+use crate::machine::Machine;
 use crate::process::ServingProgram;
 use crate::support::rack::{FENCELAB, TestRack};
 
@@ -145,7 +146,7 @@ fn one_option_gives_the_network_back_and_a_failure_names_it() {
 }
 
 #[test]
-fn a_password_script_and_a_recorded_command_keep_the_network() {
+fn a_password_script_keeps_the_network_and_a_recorded_command_gets_it_on_request() {
     let site = Site::new();
     site.fixture
         .write_program("pw", &format!("#!/bin/bash\n{}[[ $has_reached ]] && echo fencelab\n", site.calls()));
@@ -160,8 +161,10 @@ fn a_password_script_and_a_recorded_command_keep_the_network() {
     site.fixture.run_command(&mut site.fixture.shell(&format!("\"$0\" {new} <options"))).assert_success();
 
     while site.has_heard() {}
-    let record = format!("record --link http --device 127.0.0.1:{} -o x.jsonl -- ./pw {{port}}", site.port);
-    site.fixture.run(&record).assert_prints("fencelab\n");
+    let record = format!("record --link http --device 127.0.0.1:{} -o x.jsonl", site.port);
+    site.fixture.run(&format!("{record} -- ./pw {{port}}")).assert_prints("--host-network");
+    assert!(!site.has_heard());
+    site.fixture.run(&format!("{record} --force --host-network -- ./pw {{port}}")).assert_prints("fencelab\n");
     assert!(site.has_heard());
 }
 
@@ -190,7 +193,7 @@ fn a_proxy_gets_no_request_for_the_device() {
 }
 
 #[test]
-fn the_user_the_files_and_unix_sockets_stay() {
+fn the_user_the_files_and_an_allowed_socket_stay() {
     let site = Site::new();
     let socket = UnixDatagram::bind(site.fixture.path("socket")).unwrap();
     socket.set_nonblocking(true).unwrap();
@@ -201,14 +204,15 @@ fn the_user_the_files_and_unix_sockets_stay() {
         format!("/usr/bin/python3 -c '{send}' {folder}/socket \"$(id -u):$(id -g) $(ssh -G pdu | head -1)\"");
     site.fixture.edit("fence_web", "switch() {", &format!("switch() {{ {report}"));
 
-    let mut command = site.fixture.command(&format!("test ./fence_web ./strip {ONE_CASE}"));
+    let test = format!("test ./fence_web ./strip {ONE_CASE} --allow-socket socket");
+    let mut command = site.fixture.command(&test);
     let mut ids = (nix::unistd::geteuid().as_raw(), nix::unistd::getegid().as_raw());
     if ids.0 == 0 {
         // The folder of the build may be closed to other users.
         fs::copy(FENCELAB, site.fixture.path("fencelab")).unwrap();
         site.fixture.run_command(&mut site.fixture.shell("chmod -R a+rwX ..")).assert_success();
         fs::set_permissions(site.fixture.path("fence_web"), fs::Permissions::from_mode(0o755)).unwrap();
-        command = site.fixture.shell(&format!("exec ./fencelab test ./fence_web ./strip {ONE_CASE}"));
+        command = site.fixture.shell(&format!("exec ./fencelab {test}"));
         command.uid(NOBODY).gid(NOBODY);
         ids = (NOBODY, NOBODY);
     }
@@ -220,19 +224,20 @@ fn the_user_the_files_and_unix_sockets_stay() {
 }
 
 #[test]
-fn without_user_namespaces_there_is_one_warning_and_new_asks_first() {
+fn without_user_namespaces_no_verb_lets_an_agent_reach_a_second_server() {
     let site = Site::new();
-    // In a user namespace without ids, no further one can be made.
-    let run = |line: &str| {
-        site.fixture.run_command(&mut site.fixture.shell(&format!("unshare --user \"$0\" {line}")))
-    };
 
-    run(&site.new_line("")).assert_exit(Exit::Refused).assert_prints("with access to this machine's network");
-    assert_eq!(site.fixture.read("starts"), "");
+    for line in [
+        &site.new_line("--yes"),
+        &format!("test ./fence_web my/web {ONE_CASE}"),
+        "hunt ./fence_web ./strip --action off --cases 3",
+        "replay my/web --agent ./fence_web",
+        "bench agent ./fence_web --device ./strip --action off",
+    ] {
+        site.fixture.write("starts", "");
+        let run = Machine::WithoutNamespaces.run(&site.fixture, &format!("fencelab {line}"));
 
-    for line in [site.new_line("--yes"), "hunt ./fence_web ./strip --action off --cases 3".to_owned()] {
-        let text = run(&line).text();
-        assert_eq!(text.matches("user namespaces").count(), 1, "{text}");
+        run.assert_never_prints("user namespaces").assert_never_prints("NOT TESTED");
+        assert!(!site.fixture.read("starts").is_empty() && !site.has_heard(), "{line}: {}", run.text());
     }
-    assert!(site.has_heard());
 }

@@ -119,7 +119,7 @@ fn a_command_with_placeholders_can_wait_for_another_service() {
     let off = "ipmitool -I lanplus -C3 -H $1 -p $2 -U lab -P fencelab chassis power off";
     fixture.write("script", format!("python3 -c \"{wait}\" && {off}\n"));
 
-    shell(&fixture, "fencelab replay off.jsonl -- sh script {host} {port}").assert_success();
+    shell(&fixture, "fencelab replay off.jsonl --host-network -- sh script {host} {port}").assert_success();
 }
 
 #[test]

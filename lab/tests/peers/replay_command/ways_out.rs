@@ -1,4 +1,4 @@
-//! A replayed script tries to reach a stand-in for a real device in many ways, and none of them works.
+//! A replayed or tested program tries to reach a stand-in for a real device in many ways, and none of them works.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -13,6 +13,7 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
 use super::{shell, with_ipmitool};
 use crate::fixture::{Exit, Fixture};
+use crate::machine::Machine;
 
 /// A stand-in for a real device.
 struct StandIn {
@@ -100,19 +101,34 @@ fn no_stand_in_is_reached() {
     let (fixture, command, sim) = with_ipmitool(&["off"]);
     let mut stand_ins = stand_ins(&fixture);
     let lines = Vec::from_iter(stand_ins.iter().map(|stand_in| stand_in.line.as_str())).join("\n");
-    fixture.write("script", format!("{lines}\ntouch finished\n\"$@\"\n"));
+    // The program fails if it has not come to the last line, so a power command shows that it has tried them all.
+    let attempts = format!("#!/bin/bash\ncd '{}'\n{{\n{lines}\n}} 2>/dev/null\n", fixture.path_text(""));
+    fixture.write_program("script", &format!("{attempts}\"$@\"\n"));
+    fixture.write_program("fence_mine", &format!("{attempts}exec fence_ipmilan \"$@\"\n"));
     let mut reached = || {
         let reached = stand_ins.iter_mut().filter_map(|it| (it.was_reached)().then(|| it.line.clone()));
         Vec::from_iter(reached)
     };
 
-    shell(&fixture, &format!("fencelab replay off.jsonl -- bash script {command} off 7<>inherited"))
-        .assert_prints("Chassis Power Control: Down/Off");
-    assert!(fixture.path("finished").exists() && sim.is_on());
-    assert_eq!(reached(), [""; 0]);
+    let with_placeholders = "ipmitool -I lanplus -C3 -H {host} -p {port} -U lab -P fencelab chassis power";
+    let one_case = "--action off --power on --fault= --verbose";
+    let calls = [
+        (format!("replay off.jsonl -- ./script {command} off"), "Chassis Power Control: Down/Off"),
+        (format!("replay off.jsonl -- ./script {with_placeholders} off"), "Chassis Power Control: Down/Off"),
+        (format!("test off.jsonl --cases 2 -- ./script {command} off"), "127.0.0.1:"),
+        (format!("test off.jsonl --cases 2 -- ./script {with_placeholders} off"), "127.0.0.1:"),
+        (format!("test ./fence_mine generic/ipmi-2.0 {one_case}"), "Success: Powered OFF"),
+    ];
+    for machine in Machine::PROTECTED {
+        for (call, expected) in &calls {
+            machine.run(&fixture, &format!("fencelab {call} 7<>inherited")).assert_prints(expected);
+            assert_eq!(reached(), [""; 0], "{machine:?}: {call}");
+        }
+    }
+    assert!(sim.is_on());
 
-    shell(&fixture, "bash script true 7<>inherited").assert_success();
-    assert_eq!(reached().join("\n"), lines, "without a replay, the script reaches them all");
+    shell(&fixture, "./script true 7<>inherited").assert_success();
+    assert_eq!(reached().join("\n"), lines, "without a sandbox, the script reaches them all");
 }
 
 #[test]
@@ -121,11 +137,44 @@ fn a_socket_can_be_allowed_and_a_failed_command_is_told_how() {
     let _vault = UnixListener::bind(fixture.path("vault")).unwrap();
     fixture.write("script", format!("{} && {command} off", connect("vault")));
 
-    shell(&fixture, "fencelab replay off.jsonl -- sh script")
-        .assert_exit(Exit::Findings)
-        .assert_prints("--allow-socket");
-    shell(&fixture, "fencelab replay off.jsonl --allow-socket vault -- sh script").assert_success();
-    shell(&fixture, "SSH_AUTH_SOCK=$PWD/vault fencelab replay off.jsonl -- sh script").assert_success();
+    for machine in Machine::PROTECTED {
+        let run = |line: &str| machine.run(&fixture, line);
+        run("fencelab replay off.jsonl -- sh script").assert_exit(Exit::Findings).assert_prints("--allow-socket");
+        run("fencelab replay off.jsonl --allow-socket vault -- sh script").assert_success();
+        run("SSH_AUTH_SOCK=$PWD/vault fencelab replay off.jsonl -- sh script").assert_success();
+    }
+}
+
+#[test]
+fn with_the_hosts_network_a_command_reaches_a_service_but_not_its_real_device() {
+    let (fixture, command, sim) = with_ipmitool(&["off"]);
+    let vault = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = vault.local_addr().unwrap().port();
+    fixture.write("script", format!("true >/dev/tcp/127.0.0.1/{port} && {command} off"));
+
+    for machine in Machine::PROTECTED {
+        machine.run(&fixture, "fencelab replay off.jsonl -- bash script").assert_prints("--host-network");
+        machine.run(&fixture, "fencelab replay off.jsonl --host-network -- bash script").assert_success();
+        assert!(sim.is_on());
+    }
+}
+
+#[test]
+fn a_tested_script_changes_no_file_and_a_replayed_one_keeps_its_output() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("data/disk", "precious");
+    // A run that saw the lock of an earlier run would not switch.
+    fixture.write("script", format!("mkdir lock || exit 1\nrm -r data\necho done >log\n{command} off"));
+    let test = "fencelab test off.jsonl --cases 3 -- sh script";
+
+    Machine::Usual.run(&fixture, test).assert_never_prints("NOT TESTED").assert_never_prints("read-only");
+    let without = Machine::WithoutNamespaces.run(&fixture, test);
+    without.assert_exit(Exit::Untested).assert_prints("read-only").assert_prints("lock");
+    assert!(fixture.read("data/disk") == "precious" && !fixture.path("lock").exists());
+
+    for machine in Machine::PROTECTED {
+        machine.run(&fixture, "fencelab replay off.jsonl -- sh script && rm -r lock log").assert_success();
+    }
 }
 
 #[test]
@@ -136,11 +185,17 @@ fn the_commands_own_sockets_and_pipes_work() {
     let own_pipe = "mkfifo fifo; echo off >fifo & action=$(cat fifo)";
     fixture.write("script", format!("python3 -c \"{own_socket}\"\n{own_pipe}\n{command} $action\n"));
 
-    shell(&fixture, "fencelab replay off.jsonl -- sh -e script").assert_success();
+    for machine in Machine::PROTECTED {
+        machine.run(&fixture, "rm -f own fifo; fencelab replay off.jsonl -- sh -e script").assert_success();
+    }
 }
 
 #[test]
 fn a_shared_ssh_connection_is_used_neither_by_record_nor_by_replay() {
+    Machine::PROTECTED.into_iter().for_each(record_and_replay_beside_a_shared_connection);
+}
+
+fn record_and_replay_beside_a_shared_connection(machine: Machine) {
     let fixture = Fixture::new();
     let switched = fixture.path_text("switched");
     let sshd = Sshd::start(&format!("ForceCommand echo $SSH_ORIGINAL_COMMAND >>{switched}; echo OK"));
@@ -157,7 +212,7 @@ fn a_shared_ssh_connection_is_used_neither_by_record_nor_by_replay() {
         sshd.address
     );
 
-    shell(&fixture, &scene).assert_success().assert_prints("AS RECORDED.");
+    machine.run(&fixture, &scene).assert_success().assert_prints("AS RECORDED.");
 
     assert!(fixture.read("off.jsonl").contains("off 3"));
     assert_eq!(fixture.read("switched"), "off 3\n");

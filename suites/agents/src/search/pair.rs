@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_base::sync::lock;
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::spec::SandboxSpec;
 
 use crate::exec::discovery::recorded::depends_on_device;
 use crate::exec::discovery::{AgentUnderTest, agents_for, check_aim, names_address};
@@ -215,11 +214,9 @@ fn load_versions(
     is_sandboxed: bool,
     spec: Option<&DeviceSpec>,
 ) -> Result<AgentUnderTest, LoadFailure> {
-    if is_sandboxed {
-        agent_sandbox::check_support(
-            &spec.and_then(|spec| spec.sandbox.clone()).unwrap_or_else(SandboxSpec::default),
-        )
-        .map_err(|error| LoadFailure::Machine(error.to_string()))?;
+    if is_sandboxed && let Some(program) = agent.program() {
+        agent_sandbox::check_support(&testability::sandbox_for_metadata(program))
+            .map_err(|error| LoadFailure::Machine(error.to_string()))?;
     }
     let load = |agent: &Agent| load_version(plan, agent, is_sandboxed, spec);
     let subject = load(agent).map_err(|failure| match (failure, plan.earlier.get(agent)) {

@@ -26,12 +26,19 @@ pub(crate) enum SandboxError {
     NoResult(serde_json::Error),
 }
 
+/// The command that makes the namespaces.
+const UNSHARE: &str = "unshare --mount --net --pid --ipc --uts --cgroup --fork --kill-child";
+
+/// Returns whether this process may make the namespaces of a sandbox, and mount files in them.
+#[must_use]
+pub fn can_make_sandbox() -> bool {
+    let probe = Command::new("sh").args(["-c", &format!("{UNSHARE} --mount-proc true")]).output();
+    probe.is_ok_and(|output| output.status.success())
+}
+
 fn sandbox(recipe: &Recipe) -> Command {
     let mut command = Command::new("setpriv");
-    command.args(
-        "--pdeathsig KILL unshare --mount --net --pid --ipc --uts --cgroup --fork --kill-child sh -euc"
-            .split(' '),
-    );
+    command.args(["--pdeathsig", "KILL"]).args(UNSHARE.split(' ')).args(["sh", "-euc"]);
     command.args([include_str!("sandbox.sh"), "sh"]).env_clear().envs(recipe.variables());
     command
         .env("PATH", std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/usr/bin:/sbin:/bin")

@@ -1,0 +1,93 @@
+//! The main jobs work on a machine without user namespaces, and nothing starts on one without any sandbox.
+
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
+
+use super::{PASSWORD, PYTHON_CLIENT, with_ipmitool};
+use crate::fixture::{Exit, Fixture, Run};
+use crate::machine::Machine;
+use crate::support::rack::FENCELAB;
+
+fn run(fixture: &Fixture, line: &str) -> Run {
+    Machine::WithoutNamespaces.run(fixture, line)
+}
+
+#[test]
+fn clients_are_recorded_and_replayed_with_the_address_of_their_device() {
+    let reset = r#"-H Content-Type:application/json -d '{"ResetType":"ForceOff"}' https://192.0.2.5/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"#;
+    let outlet = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
+    for (device, link, client) in [
+        ("dell/idrac9 --port 623", "ipmi", format!("ipmitool -I lanplus -C3 -H 192.0.2.5 -U admin -P {PASSWORD} power off")),
+        ("apc/rpdu --port 161", "snmp", format!("snmpset -v1 -c {PASSWORD} 192.0.2.5 {outlet} i 2")),
+        ("generic/redfish --port 443", "redfish", format!("curl -fsS -u admin:{PASSWORD} {reset}")),
+        ("generic/redfish --port 443", "redfish", format!("python3 client.py {PASSWORD}")),
+    ] {
+        let fixture = Fixture::new();
+        fixture.write("client.py", PYTHON_CLIENT);
+        fixture.write(
+            "scene",
+            format!(
+                "ip link set lo up\nip address add 192.0.2.5/32 dev lo\n\
+                 FENCELAB_USER=admin FENCELAB_PASSWORD={PASSWORD} {FENCELAB} emulate {device} --listen 192.0.2.5 --expose -- \
+                 env -u FENCELAB_USER -u FENCELAB_PASSWORD fencelab record --link {link} --device 192.0.2.5 -o off.jsonl -- {client}\n\
+                 fencelab replay off.jsonl -- {client}\n"
+            ),
+        );
+
+        run(&fixture, "unshare -rn sh -e scene").assert_success().assert_prints("AS RECORDED.");
+    }
+}
+
+#[test]
+fn a_script_has_the_same_findings_on_both_machines() {
+    let (fixture, command, sim) = with_ipmitool(&[]);
+    let wait = "for _ in 1 2 3; do $bmc status | grep -q 'is on' || exit 0; sleep 9; done; exit 1";
+    fixture.write_program("script", &format!("#!/bin/bash\nbmc='{command}'\n$bmc off || exit 1\n{wait}\n"));
+    run(&fixture, &format!("fencelab record --link ipmi --device {} -o off.jsonl -- ./script", sim.address))
+        .assert_success();
+
+    let [usual, filtered] = Machine::PROTECTED.map(|machine| {
+        machine.run(&fixture, "fencelab test off.jsonl --cases 40 --seed 1 --json r.json -- ./script").assert_exit(Exit::Findings);
+        let report = fixture.read_json("r.json");
+        Vec::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["id"].clone()))
+    });
+
+    assert_eq!(usual, filtered);
+}
+
+#[test]
+fn a_client_that_drops_the_redirect_does_not_reach_the_real_device() {
+    let (fixture, command, sim) = with_ipmitool(&["off"]);
+    let client = format!("env -u LD_PRELOAD {} off", command.replace("-C3", "-C3 -N1 -R1"));
+
+    run(&fixture, &format!("fencelab replay off.jsonl -- {client}")).assert_never_prints("AS RECORDED.");
+    let record = format!("fencelab record --link ipmi --device {} -o again.jsonl -- {client}", sim.address);
+    run(&fixture, &record).assert_prints("{host} and {port}");
+
+    assert!(sim.is_on());
+}
+
+#[test]
+fn without_any_sandbox_only_the_demo_starts() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
+    let started = fixture.path_text("started");
+    fixture.write_program("fence_mine", &format!("#!/bin/sh\ntouch '{started}'\n"));
+
+    for call in [
+        format!("record --link ipmi --device {} -o x.jsonl -- ./fence_mine", sim.address),
+        format!("record --link ipmi --device {} -o x.jsonl -- ./fence_mine {{host}} {{port}}", sim.address),
+        format!("new --link ipmi --device {} --yes -- ./fence_mine", sim.address),
+        format!("replay off.jsonl -- ./fence_mine {command} off"),
+        "replay off.jsonl -- ./fence_mine {host} {port}".to_owned(),
+        "test off.jsonl -- ./fence_mine".to_owned(),
+        "test ./fence_mine generic/ipmi-2.0".to_owned(),
+        "hunt ./fence_mine generic/ipmi-2.0 --cases 3".to_owned(),
+        "bench agent ./fence_mine --device generic/ipmi-2.0".to_owned(),
+    ] {
+        let refusal = Machine::Unprotected.run(&fixture, &format!("! fencelab {call}"));
+
+        refusal.assert_success().assert_prints("apparmor_restrict_unprivileged_userns=0");
+        assert!(!fixture.path("started").exists(), "{call}");
+    }
+    Machine::Unprotected.run(&fixture, "fencelab demo").assert_success().assert_prints("POSSIBLY UNSAFE");
+}
