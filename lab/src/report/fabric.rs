@@ -344,7 +344,8 @@ mod tests {
 
     #[test]
     fn the_json_has_the_verdict_and_is_still_a_report() {
-        let text = json(&stored_report(), None, ExitKind::Success).unwrap();
+        let conclusion = Conclusion::labelled(crate::conclusion::Answer::Passed, "");
+        let text = json(&stored_report(), None, &conclusion).unwrap();
         assert_eq!(serde_json::from_str::<FabricReport>(&text).unwrap().transports.len(), 2);
         let value: serde_json::Value = serde_json::from_str(&text).unwrap();
         let udp = &value["verdicts"][0]["transports"][0];

@@ -135,7 +135,9 @@ fn closing(outcome: &RunOutcome, view: SummaryOptions<'_>) -> String {
         spoilt_confirmations(&failures),
         skipped_confirmations(&failures),
         source_share::sentences(report).filter(|_| view.verbose),
-        search_end(report).filter(|_| view.verbose || is_cut_short),
+        search_end(report).filter(|_| {
+            view.verbose || !matches!(report.ended_by, Some(SearchEnd::Cases | SearchEnd::Complete))
+        }),
         completeness::describe_set(report).filter(|_| view.verbose || is_cut_short),
         completeness::describe_clock(report).filter(|_| view.verbose || has_real_time),
     ];

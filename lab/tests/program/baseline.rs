@@ -28,7 +28,8 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
     fixture.write_sample_agent(&[("\nlog_in\n", "\nlog_in\nexit 1\n")]);
     fixture
         .run(&format!("{with_baseline} --json hidden.json"))
-        .assert_exit(Exit::Untested)
+        .assert_exit(Exit::Findings)
+        .assert_prints("CANNOT FENCE")
         .assert_prints("1 not tested again");
     fixture.write_sample_agent(&[FIX]);
     fixture
@@ -108,7 +109,7 @@ fn an_old_baseline_does_not_excuse_a_new_unsafe_cause() {
 
     let run = fixture.run_with_report(&format!("{WITH_OLD_BASELINE} --cases 10"));
 
-    run.assert_exit(Exit::Untested);
+    run.assert_exit(Exit::Findings);
     let first = &run.findings()[0];
     assert!(first["action"] == "status" && first["harm"] == "unsafe" && first["excuse"].is_null(), "{run}");
 }

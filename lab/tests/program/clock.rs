@@ -16,8 +16,8 @@ fn clock_counts(run: &Run) -> &Value {
 fn a_timeout_of_a_day_passes_in_virtual_time() {
     let fixture = Fixture::with_sample_agent(&[FIX]);
 
-    let run =
-        fixture.run_with_report(&format!("{OFF} apc/rpdu-cli --fault drop --option login_timeout=86400"));
+    let run = fixture
+        .run_with_report(&format!("{OFF} apc/rpdu-cli --fault drop --option login_timeout=86400 --verbose"));
 
     assert_snapshot!(run.assert_success());
     assert_eq!(clock_counts(&run)["real-time"], json!({}));
@@ -37,7 +37,7 @@ fn real_time_can_be_asked_for() {
 fn the_answer_with_the_unknown_state_is_marked() {
     let fixture = Fixture::with_sample_agent(&[]);
 
-    let run = fixture.run(&format!("{OFF} {PDU} --fault state-unknown"));
+    let run = fixture.run(&format!("{OFF} {PDU} --fault state-unknown --verbose"));
 
     assert_snapshot!(run.assert_exit(Exit::Findings));
 }
@@ -49,7 +49,7 @@ fn a_slowly_written_line_arrives_in_one_piece() {
         printf '%s\r\n' "${1:2}" >&3"#;
     let fixture = Fixture::with_sample_agent(&[FIX, (r#"printf '%s\r\n' "$1" >&3"#, slowly)]);
 
-    let run = fixture.run_with_report(&format!("{OFF} {PDU} --fault="));
+    let run = fixture.run_with_report(&format!("{OFF} {PDU} --fault= --verbose"));
 
     assert_snapshot!(run.assert_success());
     assert_eq!(clock_counts(&run)["virtual-time"], 1);

@@ -203,7 +203,7 @@ fn shards_reach_changed_lines_together_and_github_is_told_of_the_rest() {
         merge
             .arg("merge")
             .args(files)
-            .args(["--lcov", "a.info", "--sarif", "a.sarif"])
+            .args(["--lcov", "a.info", "--sarif", "a.sarif", "--verbose"])
             .current_dir(folder.path());
         let output =
             run(merge.env("GITHUB_ACTIONS", on_github).env_remove("GITHUB_WORKSPACE").env_remove("COLUMNS"));
@@ -212,7 +212,7 @@ fn shards_reach_changed_lines_together_and_github_is_told_of_the_rest() {
 
     let (code, text) = merge(&[&first], "true");
     assert!(
-        code == Some(1) && text.contains("\nno differences, but 1 changed line was not reached. "),
+        code == Some(1) && text.contains("version: no differences, but 1 changed line was not reached.\n"),
         "{text}"
     );
     let token = text.lines().next().and_then(|line| line.strip_prefix("::stop-commands::")).unwrap();
@@ -221,7 +221,7 @@ fn shards_reach_changed_lines_together_and_github_is_told_of_the_rest() {
     assert!(read("a.sarif").contains(r#""uri": "fence_a""#));
 
     let (code, text) = merge(&[&first, &second], "false");
-    assert!(code == Some(0) && text.contains("\nno differences. ") && !text.contains("::"), "{text}");
+    assert!(code == Some(0) && text.contains("version: no differences.\n") && !text.contains("::"), "{text}");
     assert!(
         text.replace('\n', " ").contains("can be traced. Coverage is unknown for fence_c (it is compiled)."),
         "{text}"

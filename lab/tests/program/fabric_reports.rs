@@ -47,7 +47,7 @@ fn half_the_rate_fails_and_leads_every_output() {
     let report = folder.read_json("out.json");
     assert_eq!([&report["answer"]["what"], &report["comparison"]["verdict"]], [headline, "worse"]);
     assert_eq!(report["exit"], 1);
-    assert_eq!(folder.run("show out.json").stdout().lines().next(), Some(headline));
+    assert_eq!(folder.run("show out.json").stdout().lines().last(), Some(headline));
     assert!(folder.read("out.xml").contains(&format!("<failure message=\"{headline}")));
     let page = folder.read("out.html");
     let (top, _) = page.split_once("<h2>").unwrap();

@@ -72,7 +72,7 @@ fn merged_shards_have_the_cases_of_the_whole_search() {
         fixture.run(&format!("hunt builtin {TWO_DEVICES} --cases 51 --shard {part}/2 --json {part}.json"));
     }
 
-    let merged = fixture.run_with_report("merge 1.json 2.json");
+    let merged = fixture.run_with_report("merge 1.json 2.json --verbose");
 
     merged.assert_prints("The search ended at its limit of 51 cases.");
     assert_eq!(merged.report()["cases"], 51);

@@ -35,10 +35,10 @@ fn with_known_bug() -> Fixture {
 }
 
 #[test]
-fn a_known_bug_is_excused_and_marked() {
+fn an_unsafe_known_bug_is_marked_but_not_excused() {
     let run = test_installed(&with_known_bug(), UNKNOWN_STATE);
 
-    run.assert_success().assert_prints("UNSAFE.").assert_prints("· known bug");
+    run.assert_exit(Exit::Findings).assert_prints("UNSAFE.").assert_prints("a known bug of fence-agents 1.0");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_bug_is_recognised_in_a_release_in_which_it_has_moved() {
     let fixture = with_known_bug();
     fixture.write_sample_agent(&[("\nlog_in() {", "\nrelease=2\nlog_in() {")]);
 
-    test_installed(&fixture, &format!("{UNKNOWN_STATE} --json new.json")).assert_success();
+    test_installed(&fixture, &format!("{UNKNOWN_STATE} --json new.json")).assert_exit(Exit::Findings);
 
     assert_eq!(fixture.read_json("new.json")["findings"][0]["known"], "also known in fence-agents 1.0");
 }

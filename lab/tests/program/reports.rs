@@ -137,7 +137,10 @@ fn a_slowdown_is_shown_with_its_figure() {
     fixture.write_sample_agent(&[("\nlog_in\n", "\nlog_in\nsleep 2\n")]);
     fixture.run(&format!("{bench} --baseline old.json --json r.json")).assert_exit(Exit::Findings);
 
-    fixture.run("show r.json").assert_prints("Speed: WORSE").assert_prints("worse: apc/rpdu-cli: said: ");
+    fixture
+        .run("show r.json")
+        .assert_prints("Speed: WORSE")
+        .assert_prints("worse: fence_mine on apc/rpdu-cli: said: ");
 }
 
 #[test]

@@ -87,10 +87,10 @@ fn an_agent_whose_off_fails_cannot_fence() {
 }
 
 #[test]
-fn a_short_run_without_findings_is_undecided() {
+fn a_short_run_without_findings_passes_but_is_not_called_safe() {
     let run = test_changed(&[FIX], "--suite properties --action off --cases 1");
 
-    run.assert_success().assert_prints("UNDECIDED.");
+    run.assert_success().assert_prints("PASSED. No finding in the case that you chose.");
     assert_eq!(run.report()["verdicts"][0]["safety"], "undecided");
 }
 

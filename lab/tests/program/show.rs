@@ -21,7 +21,7 @@ fn after_search() -> (Fixture, Run) {
 /// Returns the arguments that a search offers for seeing a finding.
 fn offer(search: &Run) -> &str {
     let mut lines = search.stdout().lines();
-    let offer = lines.find_map(|line| line.strip_prefix("To see one in full: fencelab "));
+    let offer = lines.find_map(|line| line.strip_prefix("To see the dialogue: fencelab "));
     offer.unwrap_or_else(|| panic!("{search}"))
 }
 

@@ -189,7 +189,7 @@ fn by_default_the_file_has_15_real_runs_with_processor_time() {
 }
 
 #[test]
-fn noise_in_real_time_is_undecided_and_passes() {
+fn noise_in_real_time_is_undecided() {
     let fixture = Fixture::with_sample_agent(&[]);
     let runs = [1e-6, 1e3, 1e-6, 1e3, 1e-6, 1e3]
         .map(|said| json!({"said": said, "requests": 99, "unanswered": 9, "attempts": 0}));
@@ -198,8 +198,8 @@ fn noise_in_real_time_is_undecided_and_passes() {
 
     let run = fixture.run(&format!("{STATUS} --rounds 6 --baseline old.json --junit speed.xml"));
 
-    run.assert_success().assert_prints("Speed: UNDECIDED");
-    assert!(fixture.read("speed.xml").contains("<skipped"));
+    run.assert_exit(Exit::Untested).assert_prints("Speed: UNDECIDED");
+    assert!(fixture.read("speed.xml").contains("<error"));
 }
 
 #[test]

@@ -9,7 +9,7 @@ fn a_test_shows_its_progress_and_then_the_verdict() {
 
     let mut terminal = fencelab_peers::terminal::start(command);
     terminal.exp_regex(r"properties +\[[^\]]*\] +\d+%").unwrap();
-    terminal.exp_string("The run is not complete").unwrap();
     terminal.exp_string("no findings").unwrap();
+    terminal.exp_string("PASSED. No finding in the ").unwrap();
     terminal.exp_eof().unwrap();
 }

@@ -31,6 +31,8 @@ fn run(findings: Vec<Finding>, passed: &[u64]) -> RunOutcome {
         missing: Vec::new(),
         started,
         command,
+        allows_untested: false,
+        is_beyond_baseline: false,
     }
 }
 
@@ -38,7 +40,7 @@ fn run(findings: Vec<Finding>, passed: &[u64]) -> RunOutcome {
 fn assert_compares(old: &RunOutcome, new: &RunOutcome, statuses: &[FindingChange], answer: Answer) {
     let comparison = compare(old, new);
     let found: Vec<FindingChange> = comparison.entries.iter().map(|entry| entry.status).collect();
-    assert_eq!((found.as_slice(), comparison.answer()), (statuses, exit));
+    assert_eq!((found.as_slice(), comparison.answer()), (statuses, answer));
 }
 
 #[test]
@@ -74,8 +76,8 @@ fn a_property_that_the_old_report_lacks_fails_nothing() {
 
     for (baseline, passes) in [(earlier_release, true), (with_crash_cell(Vec::new()), false)] {
         let mut outcome = crashed();
-        let is_undecided = crate::compare::excuse_what_is_not_worse(&baseline, &mut outcome);
-        assert!(!is_undecided, "either baseline settles whether the run passes");
+        crate::compare::excuse_what_is_not_worse(&baseline, &mut outcome);
+        assert!(!outcome.is_beyond_baseline, "either baseline settles whether the run passes");
         assert_eq!(outcome.report.holds(), passes);
     }
 }

@@ -4,7 +4,7 @@ use crate::support::rack::{ONE_OFF, TestRack};
 use crate::support::time::in_virtual_time;
 
 #[test]
-fn a_narrowed_plan_names_the_node_and_is_undecided() {
+fn a_narrowed_plan_names_the_node_and_is_not_called_safe() {
     in_virtual_time(|| {
         let rack = TestRack::new();
 
@@ -15,7 +15,7 @@ fn a_narrowed_plan_names_the_node_and_is_undecided() {
         );
 
         let answer = rack.read_json("report.json")["answer"].to_string();
-        assert!(answer.contains("on node1 through pdu (hardware): UNDECIDED."), "{answer}");
-        assert!(answer.contains("the options left out some cases"), "{answer}");
+        assert!(answer.contains("on node1 through pdu (hardware): PASSED."), "{answer}");
+        assert!(answer.contains("that you chose"), "{answer}");
     });
 }
