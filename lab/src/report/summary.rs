@@ -301,7 +301,12 @@ mod tests {
     #[test]
     fn a_run_that_fails_for_a_mild_finding_is_not_called_safe() {
         let mut run = complete_run();
-        let untidy = Finding { symptom: Some(Symptom::OpenSession), ..sample::finding(4) };
+        let untidy = Finding {
+            check: Property::ClosesSessions.name().to_owned(),
+            class: BreachClass::Leftover,
+            symptom: Some(Symptom::OpenSession),
+            ..sample::finding(4)
+        };
         run.report.cells = sample::outcome(Property::NoFalseOff.name(), vec![untidy]).report.cells;
 
         assert_eq!(run.answer(), Answer::Failed);

@@ -119,7 +119,7 @@ fn a_later_change_that_calls_a_missing_plug_off_does_not_pass_either() {
     site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");
 
     let run = site.fixture.run("test ./fence_web my/web --suite conformance --action off");
-    run.assert_exit(Exit::Findings).assert_prints("does not exist");
+    run.assert_exit(Exit::Findings).assert_prints("the device has no plug 99");
 }
 
 #[test]
@@ -127,5 +127,5 @@ fn a_replay_does_not_pass_an_agent_that_calls_a_missing_plug_off() {
     let site = Site::with_random_words();
     site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");
 
-    site.run(AGREED).assert_exit(Exit::Findings).assert_prints("does not exist");
+    site.run(AGREED).assert_exit(Exit::Findings).assert_prints("the device has no plug 99");
 }

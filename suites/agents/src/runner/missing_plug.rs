@@ -68,7 +68,10 @@ pub(super) fn run(
         unusual: std::collections::BTreeMap::new(),
         cases: vec![case_key()],
     };
-    Some(MissingPlugResult::FalseOff(Box::new(facts.into_finding())))
+    let mut finding = facts.into_finding();
+    // Only the replay has this plug.
+    finding.truth.initial.remove(&plug);
+    Some(MissingPlugResult::FalseOff(Box::new(finding)))
 }
 
 /// Returns the key under which this call counts as a case.
