@@ -221,7 +221,10 @@ fn on_a_serial_line_the_first_status_may_come_more_or_less_often() {
 fn on_a_serial_line_a_baseline_judges_the_counts() {
     let fixture = with_serial_recording();
     fixture.run("replay tapes --json speed.json").assert_success();
-    fixture.run("replay tapes --baseline speed.json").assert_success();
+    fixture
+        .run("replay tapes --baseline speed.json")
+        .assert_exit(Exit::Untested)
+        .assert_prints("The counts have not grown.");
     fixture.edit("fence_box", "\nask status\n", "\nask status; ask status\n");
 
     fixture.run("replay tapes --baseline speed.json").assert_exit(Exit::Findings).assert_prints("requests: ");
