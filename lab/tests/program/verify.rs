@@ -174,7 +174,7 @@ fn a_walk_that_speaks_against_switching_fits_only_in_part() {
 #[test]
 fn a_walk_without_outlets_is_no_evidence_for_switching() {
     let fixture = with_unit(PDU);
-    verify(&fixture, &walk(&[])).assert_success().assert_prints("switching was not compared");
+    verify(&fixture, &walk(&[])).assert_exit(Exit::Untested).assert_prints("switching was not compared");
     fixture
         .run("verify acme/unit recording --strict")
         .assert_exit(Exit::Untested)
