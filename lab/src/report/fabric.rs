@@ -16,7 +16,7 @@ use fencelab_fabric::bench::{
 use fencelab_fabric::device::RdmaDevice;
 use fencelab_fabric::judge::{
     BaselineComparison, FabricAnswer, FabricVerdict, RdmaGains, describe, format_number, format_seconds,
-    format_size, groups,
+    format_size, groups, never_settled,
 };
 use fencelab_fabric::survey::HostTuning;
 use fencelab_fabric::transport::RdmaPriority;
@@ -50,6 +50,7 @@ pub(crate) fn json(
         report: &'a FabricReport,
         verdicts: Vec<FabricVerdict>,
         gains: Vec<RdmaGains>,
+        unsettled: Vec<String>,
     }
 
     /// `what` repeats the headline under the name that it has in the reports of other verbs.
@@ -67,6 +68,7 @@ pub(crate) fn json(
         report,
         verdicts: FabricVerdict::all(report),
         gains: RdmaGains::all(report),
+        unsettled: never_settled(report),
     };
     Envelope::around_answer(ReportKind::BenchFabric, exit, &body).render()
 }

@@ -141,6 +141,16 @@ footer { margin-top: 44px; color: var(--faint); font-size: 13px; }
 .matrix td { --tone: var(--good); border-radius: 5px; padding-bottom: 9px;
   background: linear-gradient(90deg, var(--tone) var(--fill), var(--line) 0) bottom / 100% 6px no-repeat, var(--good-soft); }
 .matrix td.bad { --tone: var(--bad); color: var(--bad); background-color: var(--bad-soft); } .matrix td.empty { background: var(--soft); color: var(--faint); }
+.matrices .plate.wide { flex-basis: 100%; }
+.cells { display: grid; grid-template-columns: fit-content(14%) repeat(var(--hosts), minmax(0, 24px)); gap: 1px; font-size: 10px; line-height: 1; }
+.cells span { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; color: var(--faint); place-self: center end; max-width: 100%; }
+.cells .from { padding-right: 4px; } .cells .to { writing-mode: vertical-rl; rotate: 180deg; max-height: 12em; place-self: end center; padding-top: 4px; }
+.cells i { aspect-ratio: 1; border-radius: 2px; background: var(--soft); }
+.cells i[role] { background: color-mix(in srgb, var(--good) calc(25% + var(--fill) * 0.75), var(--card)); } .cells i.bad { background: var(--bad); }
+.cells i[role]:is(:hover, :focus) { outline: 2px solid; }
+.cells i[role]:is(:hover, :focus)::after { content: attr(aria-label); position: fixed; z-index: 9; left: 50%; bottom: 16px; translate: -50%; padding: 8px 14px;
+  border: 1px solid; border-radius: 8px; background: var(--card); font-size: 14px; font-style: normal; pointer-events: none; }
+.cells:has(i[role]:hover) i:not(:hover)::after { display: none; }
 svg.plot { width: 100%; min-width: 900px; height: auto; display: block; }
 .rows { display: grid; grid-template-columns: 42% minmax(0, 1fr); gap: 0 12px; align-items: center; font-size: 13px; }
 .rows > span { text-align: right; } .rows svg.plot { width: calc(100% - 110px); min-width: 0; height: 26px; overflow: visible; }

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use fencelab_fabric::bench::{BenchObserver, BenchParts, BenchPlan, BenchSettings, FabricReport};
+use fencelab_fabric::judge::FabricGate;
 use fencelab_fabric::load::OfferedLoad;
 use fencelab_fabric::transport::{TransportKind, WaitMode};
 use fencelab_fabric::{BenchStop, NodePlacement};
@@ -283,7 +284,7 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         // The stop comes after the third run has begun.
         stop: BenchStop::when(move || seen.load(Ordering::Relaxed) >= 3),
     };
-    let report = fencelab_fabric::bench::run(&plan, &mut StepCounter(steps)).unwrap();
+    let report = fencelab_fabric::bench::run(&plan, &FabricGate::default(), &mut StepCounter(steps)).unwrap();
     assert!(report.interrupted && report.is_incomplete());
     assert_eq!(report.transports[0].cases[0].runs.len(), 2);
     assert!(report.transports[0].troubles.is_empty());

@@ -2,6 +2,7 @@
 
 mod compare;
 mod comparison_plan;
+mod control;
 mod cpgbench;
 mod detection;
 mod figures;
@@ -19,6 +20,7 @@ mod pairs;
 mod progress;
 mod rdma_probe;
 mod recorded;
+mod repeats;
 mod replay;
 mod report;
 mod rings;
@@ -36,17 +38,21 @@ use crate::load::OfferedLoad;
 use crate::node_group::NodePlacement;
 use crate::stop::BenchStop;
 use crate::survey::{HostTuning, SetupWarning};
-use crate::transport::{Error, TransportKind, WaitMode};
+use crate::transport::{Error, NodeId, TransportKind, WaitMode};
 
-pub(crate) use compare::RUNS_MIN;
 pub use compare::{FigureComparison, RatioInterval, compare};
+pub(crate) use compare::{RUNS_MIN, comparable_cases};
 pub use comparison_plan::PlannedComparison;
+pub use control::LoopbackControl;
 pub use figures::{FIGURES, FigureDefinition, figure};
-pub use host_pair::{HostPair, PARTNERS_MAX, PairRun};
+pub(crate) use host_pair::PairProbe;
+pub use host_pair::{AloneRuns, HostPair, MessageCount, PARTNERS_MAX, PairRun, PingRun};
 pub use inspection::{HostInspection, inspect};
 pub use locks::{CONTENDED, UNCONTENDED};
 pub use rdma_probe::{ProbeScope, RdmaProbe};
 pub use recorded::RecordedFigures;
+pub(crate) use repeats::Repeatable;
+pub use repeats::{OpenMeasurement, RepeatAdvisor, RepeatStage};
 pub use report::{
     BenchSettings, DetectionTimes, FabricReport, LoadKind, MeasuredCase, NodeFailure, RunFigures,
     SafeTimeout, TransportResults, median,
@@ -136,10 +142,14 @@ pub trait BenchObserver {
 ///
 /// # Errors
 /// Nothing was measured, because the plan is invalid or a node cannot be started or reached.
-pub fn run(plan: &BenchPlan, observer: &mut dyn BenchObserver) -> Result<FabricReport, Error> {
+pub fn run(
+    plan: &BenchPlan,
+    advisor: &dyn RepeatAdvisor,
+    observer: &mut dyn BenchObserver,
+) -> Result<FabricReport, Error> {
     plan.check()?;
     let mut report = plan.empty_report();
-    match measure(plan, &mut report, &mut ProgressTracker::new(plan, observer)) {
+    match measure(plan, advisor, &mut report, &mut ProgressTracker::new(plan, observer)) {
         Err(Error::Stopped) => report.interrupt(),
         Err(error) if report.has_figures() => report.broken_off = Some(error.to_string()),
         ended => ended?,
@@ -149,9 +159,10 @@ pub fn run(plan: &BenchPlan, observer: &mut dyn BenchObserver) -> Result<FabricR
 }
 
 /// Runs the parts of the plan in order, and adds their results to the report. One run of the matrix and the quick
-/// search for a timeout come first, so that the user has early answers. The parts for a pair use only the first two nodes.
+/// search for a timeout come first, so that the user has early answers. Whatever is still open is repeated last.
 fn measure(
     plan: &BenchPlan,
+    advisor: &dyn RepeatAdvisor,
     report: &mut FabricReport,
     progress: &mut ProgressTracker<'_>,
 ) -> Result<(), Error> {
@@ -164,7 +175,7 @@ fn measure(
     }
     if parts.timeout {
         progress.enter(BenchStage::First);
-        timeout::first(&mut BenchSession::start(plan, plan.nodes.clone(), report, progress)?)?;
+        timeout::first(&mut BenchSession::start(plan, plan.all_nodes(), report, progress)?)?;
         if plan.is_quick() {
             return Ok(());
         }
@@ -174,20 +185,48 @@ fn measure(
     if plan.has_matrix() {
         progress.enter(BenchStage::Matrix);
         matrix::measure(plan, plan.matrix_runs().saturating_sub(1), report, progress)?;
+        repeats::measure(plan, advisor, RepeatStage::AfterMatrix, report, progress)?;
     }
+    report.typical_pair = advisor.typical_pair(report);
+    measure_pair_parts(plan, report, progress)?;
+    measure_cluster_parts(plan, report, progress)?;
+    if plan.has_matrix() {
+        matrix::check_links(plan, report)?;
+    }
+    repeats::measure(plan, advisor, RepeatStage::AtEnd, report, progress)
+}
+
+/// Runs the parts that use only the typical pair.
+fn measure_pair_parts(
+    plan: &BenchPlan,
+    report: &mut FabricReport,
+    progress: &mut ProgressTracker<'_>,
+) -> Result<(), Error> {
+    let parts = plan.parts;
+    let pair = report.pair_nodes(report.typical_pair.as_ref());
     if parts.pairs && plan.kinds.iter().any(|kind| !kind.is_corosync()) {
         progress.enter(BenchStage::Pairs);
-        let mut session = BenchSession::start(plan, plan.nodes.pair([0, 1]), report, progress)?;
+        let mut session = BenchSession::start(plan, pair.into(), report, progress)?;
         pairs::measure(&mut session)?;
     }
     if parts.one_sided && plan.kinds.contains(&TransportKind::Rc) {
         progress.enter(BenchStage::OneSided);
-        one_sided::measure(&mut BenchSession::start(plan, plan.nodes.pair([0, 1]), report, progress)?)?;
+        one_sided::measure(&mut BenchSession::start(plan, pair.into(), report, progress)?)?;
     }
+    Ok(())
+}
+
+/// Runs the parts that use all nodes.
+fn measure_cluster_parts(
+    plan: &BenchPlan,
+    report: &mut FabricReport,
+    progress: &mut ProgressTracker<'_>,
+) -> Result<(), Error> {
+    let parts = plan.parts;
     if !(parts.rings || parts.locks || parts.timeout || parts.detection) {
         return Ok(());
     }
-    let mut session = BenchSession::start(plan, plan.nodes.clone(), report, progress)?;
+    let mut session = BenchSession::start(plan, plan.all_nodes(), report, progress)?;
     if parts.rings {
         session.progress.enter(BenchStage::Rings);
         rings::measure(&mut session)?;
@@ -230,6 +269,10 @@ impl BenchPlan {
             }
         }
         Ok(())
+    }
+
+    fn all_nodes(&self) -> Vec<NodeId> {
+        (0..self.settings.nodes).collect()
     }
 
     fn has_matrix(&self) -> bool {

@@ -8,7 +8,7 @@ mod placement;
 use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::io::Write;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::process::Command;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ pub struct NodeGroup {
     answers: Receiver<(NodeId, String)>,
     /// The answers that arrived while another node's answer was awaited.
     deferred: VecDeque<(NodeId, NodeAnswer)>,
-    /// The address of all nodes, if they are plain processes on this machine ([`NodePlacement::Here`]).
+    /// The address of all nodes, if they share the network of one machine.
     ip: Option<IpAddr>,
     /// The offset from each node's clock to that of the first.
     clocks: Vec<ClockOffset>,
@@ -145,6 +145,11 @@ impl NodeGroup {
         }
         self.handles.clear();
         self.namespaces = None;
+    }
+
+    /// Makes the nodes open their transports on loopback. They must all run on one host.
+    pub(crate) fn use_loopback(&mut self) {
+        self.ip = Some(Ipv4Addr::LOCALHOST.into());
     }
 
     /// Returns the number of nodes.

@@ -22,6 +22,8 @@ pub(crate) const GREETING: &str = "fencelab bench node ";
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The longest time for which a benchmark sends nothing to a launched node.
 pub(crate) const HEARTBEAT: Duration = Duration::from_secs(2);
+/// The most nodes that run on one host at a time. By default, sshd accepts ten logins at once.
+pub(crate) const NODES_PER_HOST_MAX: usize = 8;
 /// The silence after which a launched node takes its benchmark for lost.
 const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
@@ -79,11 +81,21 @@ fn spawn(words: &[OsString], on_line: &LineCallback) -> std::io::Result<(Process
     Ok((processes, input))
 }
 
-/// Serves the benchmarks of other machines, one after the other. `command` starts the node for each.
+/// Serves the benchmarks of other machines. `command` starts a node for each connection. Several connections are served
+/// at a time, because a control needs all its nodes on one host.
 ///
 /// # Errors
 /// A connection cannot be accepted.
 pub fn serve(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()> {
+    std::thread::scope(|scope| {
+        for _ in 1..NODES_PER_HOST_MAX {
+            scope.spawn(|| serve_in_turn(listener, command));
+        }
+        serve_in_turn(listener, command)
+    })
+}
+
+fn serve_in_turn(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()> {
     loop {
         let (stream, peer) = listener.accept()?;
         tracing::info!(%peer, "a bench begins");

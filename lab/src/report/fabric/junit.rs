@@ -8,7 +8,7 @@ use crate::report::junit_file::{self, case};
 use crate::terminal::harmless;
 
 pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbError> {
-    let overall = if comparison.lacks_answer() { junit_file::error() } else { status(comparison.verdict) };
+    let overall = status(comparison.verdict);
     let text = format!("{} {}", comparison.headline(), comparison.reasons().join(" "));
 
     let mut suite = TestSuite::new("compared with the baseline");
@@ -30,7 +30,7 @@ pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbErro
 fn status(verdict: FabricChange) -> TestCaseStatus {
     match verdict {
         FabricChange::Worse => junit_file::failure(),
-        FabricChange::Undecided => TestCaseStatus::skipped(),
+        FabricChange::Undecided => junit_file::error(),
         FabricChange::Better | FabricChange::Same => TestCaseStatus::success(),
     }
 }

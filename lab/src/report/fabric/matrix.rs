@@ -13,6 +13,11 @@ const LEGEND: &str = "Each row is a sending host, and each column a receiving ho
 /// The characters that a column takes in the terminal, unless the name of its host is longer.
 const COLUMN_WIDTH: usize = 17;
 
+/// With more hosts, the page has no room for figures in the cells.
+const LABELLED_HOSTS_MAX: usize = 6;
+const COMPACT_LEGEND: &str = "Each row is a sending host, and each column a receiving host. Red marks an outlier, and a \
+    paler green means less bandwidth. Point at a cell or select it to see its figures.";
+
 /// Returns the two lines of a cell.
 fn cell_lines(cell: MatrixCell) -> [String; 2] {
     match cell {
@@ -83,7 +88,14 @@ pub(super) fn page(report: &FabricReport) -> Markup {
     let matrices = HostMatrix::all(report);
     html! { @if let Some(first) = matrices.first() {
         h2 { (TITLE) }
-        p.faint { (LEGEND) " A full bar means the link rate or, if that is unknown, the bandwidth of the best pair. " (first.coverage().unwrap_or_default()) }
+        p.faint {
+            @if first.hosts.len() > LABELLED_HOSTS_MAX {
+                (COMPACT_LEGEND)
+            } @else {
+                (LEGEND) " A full bar means the link rate or, if that is unknown, the bandwidth of the best pair."
+            }
+            " " (first.coverage().unwrap_or_default())
+        }
         div.matrices { @for matrix in &matrices { (grid(matrix)) } }
     } }
 }
@@ -92,14 +104,14 @@ fn grid(matrix: &HostMatrix<'_>) -> Markup {
     let rows = Vec::from_iter(
         matrix.hosts.iter().map(|from| Vec::from_iter(matrix.hosts.iter().map(|to| matrix.cell(from, to)))),
     );
-    let bandwidth =
-        |cell: &MatrixCell| if let MatrixCell::Measured { gigabits, .. } = cell { *gigabits } else { 0.0 };
     let best = rows.iter().flatten().map(bandwidth).fold(f64::MIN_POSITIVE, f64::max);
-    let fill = |cell: &MatrixCell| match cell {
-        MatrixCell::Measured { wire_share: Some(share), .. } => *share,
-        _ => bandwidth(cell) / best,
-    };
 
+    if matrix.hosts.len() > LABELLED_HOSTS_MAX {
+        return html! { div.plate.wide[matrix.hosts.len() > 24] {
+            p { b { (matrix.title()) } }
+            (compact_grid(matrix.hosts, &rows, best))
+        } };
+    }
     html! { div.plate {
         p { b { (matrix.title()) } }
         table.matrix {
@@ -108,11 +120,56 @@ fn grid(matrix: &HostMatrix<'_>) -> Markup {
                 th { (host) }
                 @for cell in cells {
                     @let [first, second] = cell_lines(*cell);
-                    td.bad[is_bad(*cell)].empty[*cell == MatrixCell::Empty] style={ "--fill: " (format!("{:.0}%", fill(cell).clamp(0.0, 1.0) * 100.0)) } {
+                    td.bad[is_bad(*cell)].empty[*cell == MatrixCell::Empty] style=(fill(*cell, best)) {
                         b { (first) } br; (second)
                     }
                 }
             } } }
         }
     } }
+}
+
+/// Draws a small coloured cell for each pair, which shows its figures on demand.
+fn compact_grid(hosts: &[String], rows: &[Vec<MatrixCell>], best: f64) -> Markup {
+    html! { div.cells style={ "--hosts: " (hosts.len()) } {
+        span {}
+        @for host in hosts { span.to title=(host) { (host) } }
+        @for (from, cells) in hosts.iter().zip(rows) {
+            span.from title=(from) { (from) }
+            @for (to, cell) in hosts.iter().zip(cells) {
+                @match describe_cell(*cell) {
+                    Some(figures) => {
+                        i.bad[is_bad(*cell)] tabindex="0" role="img" style=(fill(*cell, best))
+                            aria-label={ (from) " to " (to) ": " (figures) } {}
+                    }
+                    None => { i {} }
+                }
+            }
+        }
+    } }
+}
+
+fn describe_cell(cell: MatrixCell) -> Option<String> {
+    match cell {
+        MatrixCell::Empty => None,
+        MatrixCell::Dead => Some(String::from("dead")),
+        MatrixCell::Measured { latency_us, gigabits, wire_share, stands_out } => {
+            let share = wire_share.map_or_else(String::new, |share| format!(" ({} %)", percent(share)));
+            let mark = if stands_out { ", an outlier" } else { "" };
+            Some(format!("{} Gbit/s{share}, {} us{mark}", format_number(gigabits), format_number(latency_us)))
+        }
+    }
+}
+
+fn bandwidth(cell: &MatrixCell) -> f64 {
+    if let MatrixCell::Measured { gigabits, .. } = cell { *gigabits } else { 0.0 }
+}
+
+/// Returns the style with a cell's share of the link rate, or else of the best bandwidth.
+fn fill(cell: MatrixCell, best: f64) -> String {
+    let share = match cell {
+        MatrixCell::Measured { wire_share: Some(share), .. } => share,
+        _ => bandwidth(&cell) / best,
+    };
+    format!("--fill: {:.0}%", share.clamp(0.0, 1.0) * 100.0)
 }

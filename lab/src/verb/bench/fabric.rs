@@ -10,7 +10,7 @@ use std::path::Path;
 use clap::Parser;
 use fencelab_fabric::BenchStop;
 use fencelab_fabric::bench::{self, BenchPlan, FabricReport, TransportResults};
-use fencelab_fabric::judge::RdmaGains;
+use fencelab_fabric::judge::{FabricGate, RdmaGains};
 use fencelab_fabric::transport::TransportKind;
 
 use super::baseline::{FabricBaseline, read_report};
@@ -125,7 +125,12 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
 
     let pen = TermPainter::stdout(args.color);
     let mut progress = FabricProgress::begin(&plan, &files, pen);
-    let measured = bench::run(&plan, &mut progress);
+    let gate = FabricGate {
+        baseline: baseline.report.as_ref(),
+        is_strict: args.strict,
+        saves_report: args.json.is_some(),
+    };
+    let measured = bench::run(&plan, &gate, &mut progress);
     progress.end();
     let mut report = measured.map_err(to_failure)?;
     report.recorded = recorded_figures;

@@ -1,21 +1,23 @@
 //! Draws sites and regressions, and checks that `--baseline` fails for each and names its place.
 //!
-//! The links are so slow that they set the pace, and not the processors.
+//! The links are so slow that they set the pace, and not the processors. A campaign also keeps the processors busy.
 
 use std::fs;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use fencelab_peers::is_campaign;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::strategy::ValueTree;
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 use serde_json::{Value, json};
 
 use super::made_up::{HOSTS, IpoibShape, MadeUpHosts, MadeUpPort};
 
 /// The benches mostly wait, so several run at a time.
 const AT_ONCE: usize = 8;
+const LOOPS_PER_PROCESSOR: usize = 4;
 const IP_MEGABITS: u32 = 40;
 /// The time by which each port delays a short message. One port with three times as much doubles a round trip.
 const SHORT_NS: u32 = 1_000_000;
@@ -162,6 +164,7 @@ impl DrawnSite {
         let (report, code) = self.measure(&hosts, "--baseline before.json");
 
         let verdict = report["comparison"]["verdict"].as_str().unwrap().to_owned();
+        assert_eq!(code == Some(0), ["same", "better"].contains(&&verdict[..]), "{:#}", report["answer"]);
         let is_found = code == Some(1)
             && regression.is_some_and(|it| is_named(&report, HOSTS[it.host % self.hosts], &damaged));
         println!("{verdict}, named: {is_found}: {regression:?} on {self:?}");
@@ -253,10 +256,37 @@ fn in_parallel<J: Sync, T: Send>(jobs: &[J], work: impl Fn(&J) -> T + Sync) -> V
     results.into_iter().map(|(_, result)| result).collect()
 }
 
+/// Threads that keep every processor busy until they are dropped.
+struct BusyLoops(Arc<AtomicBool>);
+
+impl BusyLoops {
+    fn start() -> Self {
+        let is_over = Arc::new(AtomicBool::new(false));
+        for _ in 0..LOOPS_PER_PROCESSOR * std::thread::available_parallelism().unwrap().get() {
+            let is_over = Arc::clone(&is_over);
+            std::thread::spawn(move || {
+                while !is_over.load(Ordering::Relaxed) {
+                    std::hint::spin_loop();
+                }
+            });
+        }
+        Self(is_over)
+    }
+}
+
+impl Drop for BusyLoops {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
 #[test]
 fn the_gate_fails_for_regressions_and_only_for_them() {
-    let (site_count, worse_count, unchanged_count) = if is_campaign() { (10, 100, 30) } else { (2, 4, 2) };
-    let mut runner = TestRunner::deterministic();
+    let (site_count, worse_count, unchanged_count) = if is_campaign() { (10, 40, 20) } else { (2, 4, 2) };
+    let _loops = is_campaign().then(BusyLoops::start);
+    // PROPTEST_RNG_SEED draws other sites and regressions.
+    let config = Config::default();
+    let mut runner = if config.rng_seed == RngSeed::Random { TestRunner::deterministic() } else { TestRunner::new(config) };
     let mut sites = Vec::from_iter((0..site_count).map(|_| sites().new_tree(&mut runner).unwrap().current()));
     sites.iter_mut().step_by(3).for_each(|site| site.replays_corosync = true);
     let mut draws = Vec::from_iter(
@@ -284,4 +314,6 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
     assert_eq!([count(worse, "same"), count(worse, "better"), count(unchanged, "worse")], [0; 3]);
     // Four draws are too few for a share of nine in ten.
     assert!(found * 10 >= worse_count * if is_campaign() { 9 } else { 5 });
+    let passed = count(unchanged, "same") + count(unchanged, "better");
+    assert!(!is_campaign() || passed * 10 >= unchanged_count * 9, "only {passed} unchanged runs have passed");
 }

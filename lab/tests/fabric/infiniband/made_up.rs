@@ -70,6 +70,7 @@ impl MadeUpHosts {
         );
         let mut hosts = Self { folder, names, script, port_count: 0, subnet_count: 0 };
         hosts.write("net/lo/type", |_| String::from("772"));
+        hosts.prepare("ip link set lo up");
         hosts.add_interface("eth0", 1, 1500);
         hosts
     }

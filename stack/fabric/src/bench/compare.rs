@@ -63,6 +63,18 @@ impl RatioInterval {
 /// # Errors
 /// The reports are not comparable, or one has too few runs.
 pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureComparison>, String> {
+    let cases = comparable_cases(before, now)?;
+    Ok(cases.into_iter().flat_map(|(transport, old, new)| compare_case(transport, old, new)).collect())
+}
+
+/// A transport of the new report, with a case of the earlier report and the same case of the new one.
+type CasePair<'a> = (&'a TransportResults, &'a MeasuredCase, &'a MeasuredCase);
+
+/// Returns the cases that both reports have, or why the reports cannot be compared.
+pub(crate) fn comparable_cases<'a>(
+    before: &'a FabricReport,
+    now: &'a FabricReport,
+) -> Result<Vec<CasePair<'a>>, String> {
     if before.fabric.split('.').next() != now.fabric.split('.').next() {
         return Err(format!(
             "the reports have incompatible format versions, {} and {}",
@@ -92,7 +104,7 @@ pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureCo
             if let Some(old_case) = old_case {
                 let runs = old_case.runs.len().min(case.runs.len());
                 if runs >= RUNS_MIN {
-                    comparisons.extend(compare_case(new, old_case, case));
+                    comparisons.push((new, old_case, case));
                 } else if before.settings.repeat.min(now.settings.repeat) < RUNS_MIN {
                     // Otherwise runs have failed, which must not keep the rest from being compared.
                     return Err(format!(

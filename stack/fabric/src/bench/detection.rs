@@ -23,30 +23,38 @@ pub(super) const ENDLESS_SECONDS: f64 = 3600.0;
 
 /// Measures each kind of failure, as often as the plan says.
 pub(super) fn measure(session: &mut BenchSession<'_, '_>, subject: BenchSubject) -> Result<(), Error> {
+    for how in NodeFailure::ALL {
+        for _ in 0..session.plan.settings.repeat {
+            measure_once(session, subject, how)?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn measure_once(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    how: NodeFailure,
+) -> Result<(), Error> {
     let plan = session.plan;
     let token = Duration::from_secs_f64(plan.settings.detection_token_ms / 1e3);
+    let elapsed = session.attempt(subject, &format!("a node is {}", how.name()), |session| {
+        session.link(subject, plan.settings.packet)?;
+        fail(plan, &mut session.group, token, how)
+    })?;
+    let Some(elapsed) = elapsed else { return Ok(()) };
+
     let timeouts = RingTimeouts::from_token_timeout(token);
-    let expected = timeouts.token + timeouts.consensus + RING_FORMATION_TIME;
     let milliseconds = |time: Duration| time.as_secs_f64() * 1e3;
-    for how in NodeFailure::ALL {
-        for _ in 0..plan.settings.repeat {
-            let elapsed = session.attempt(subject, &format!("a node is {}", how.name()), |session| {
-                session.link(subject, plan.settings.packet)?;
-                fail(plan, &mut session.group, token, how)
-            })?;
-            let Some(elapsed) = elapsed else { continue };
-            let detections = &mut session.report.results_mut(subject).detection;
-            // Each run is recorded at once, because the benchmark may be interrupted.
-            match detections.iter_mut().find(|times| times.how == how) {
-                Some(times) => times.runs_ms.push(milliseconds(elapsed)),
-                None => detections.push(DetectionTimes {
-                    how,
-                    token_ms: milliseconds(token),
-                    expected_ms: milliseconds(expected),
-                    runs_ms: vec![milliseconds(elapsed)],
-                }),
-            }
-        }
+    let detections = &mut session.report.results_mut(subject).detection;
+    match detections.iter_mut().find(|times| times.how == how) {
+        Some(times) => times.runs_ms.push(milliseconds(elapsed)),
+        None => detections.push(DetectionTimes {
+            how,
+            token_ms: milliseconds(token),
+            expected_ms: milliseconds(timeouts.token + timeouts.consensus + RING_FORMATION_TIME),
+            runs_ms: vec![milliseconds(elapsed)],
+        }),
     }
     Ok(())
 }

@@ -14,23 +14,65 @@ pub struct HostPair {
     pub hosts: [String; 2],
     /// The rate of the slower of their wires in Gbit/s, if both are known.
     pub wire_gigabits: Option<f64>,
-    /// The runs.
+    /// The runs, during which the other pairs of its round were measured too.
     pub runs: Vec<PairRun>,
+    /// The repeats, during which all other hosts were silent, from version 1.14 on.
+    #[serde(default)]
+    pub alone: AloneRuns,
     /// Why a run has failed. No further one is tried then.
     pub failure: Option<String>,
 }
 
-/// One short ping-pong between two hosts, and a short stream in each direction.
-#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct PairRun {
+/// The loads of a pair that were repeated. Each is repeated only as long as its figures are open.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+pub struct AloneRuns {
+    /// The ping-pongs of short messages.
+    pub pings: Vec<PingRun>,
+    /// The ping-pongs of full frames.
+    pub full_frames: Vec<MessageCount>,
+    /// The streams from the first host to the second, and back, in Gbit/s.
+    pub gigabits_per_s: [Vec<f64>; 2],
+}
+
+/// One of the loads that make up a run of a pair.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum PairProbe {
+    Ping,
+    FullFrames,
+    /// A stream, with the index of its sender in the pair.
+    Stream(usize),
+}
+
+/// The messages of a ping-pong.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
+pub struct MessageCount {
+    /// Their number.
+    pub messages: u64,
+    /// How many of them were lost or sent again.
+    pub lost: u64,
+}
+
+/// One ping-pong of short messages.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
+pub struct PingRun {
     /// Half of the median round trip, in microseconds.
     pub latency_us: f64,
     /// Half of the fastest round trip, in microseconds.
     pub least_latency_us: f64,
-    /// The number of messages in the ping-pong.
-    pub messages: u64,
-    /// How many of those were lost or sent again.
-    pub lost: u64,
+    /// Its messages.
+    #[serde(flatten)]
+    pub count: MessageCount,
+}
+
+/// Short ping-pongs between two hosts, and a short stream in each direction.
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+pub struct PairRun {
+    /// The ping-pong of short messages.
+    #[serde(flatten)]
+    pub ping: PingRun,
+    /// The ping-pong of full frames, from version 1.14 on.
+    #[serde(default)]
+    pub full_frames: Option<MessageCount>,
     /// The bandwidth from the first host to the second, and back, in Gbit/s.
     pub gigabits_per_s: [f64; 2],
     /// The share of the time for which the receiver of each stream has worked.
@@ -44,16 +86,37 @@ impl HostPair {
         self.failure.is_some() && self.runs.is_empty()
     }
 
+    /// Returns all ping-pongs of short messages.
+    pub(crate) fn pings(&self) -> impl Iterator<Item = &PingRun> {
+        self.runs.iter().map(|run| &run.ping).chain(&self.alone.pings)
+    }
+
+    /// Returns all ping-pongs of full frames.
+    pub(crate) fn full_frames(&self) -> impl Iterator<Item = &MessageCount> {
+        self.runs.iter().flat_map(|run| &run.full_frames).chain(&self.alone.full_frames)
+    }
+
     /// Returns the latency of each run, in microseconds.
     #[must_use]
     pub fn latencies(&self) -> Vec<f64> {
-        self.runs.iter().map(|run| run.latency_us).collect()
+        self.pings().map(|run| run.latency_us).collect()
     }
 
     /// Returns the Gbit/s of each run with which one of the hosts has sent to the other.
     #[must_use]
     pub fn bandwidths(&self, sender: &str) -> Vec<f64> {
-        self.runs.iter().map(|run| run.gigabits_per_s[self.direction(sender)]).collect()
+        let direction = self.direction(sender);
+        let in_rounds = self.runs.iter().map(|run| run.gigabits_per_s[direction]);
+        in_rounds.chain(self.alone.gigabits_per_s[direction].iter().copied()).collect()
+    }
+
+    /// Returns how often a load was repeated alone.
+    pub(crate) fn repeats(&self, probe: PairProbe) -> usize {
+        match probe {
+            PairProbe::Ping => self.alone.pings.len(),
+            PairProbe::FullFrames => self.alone.full_frames.len(),
+            PairProbe::Stream(sender) => self.alone.gigabits_per_s[sender].len(),
+        }
     }
 
     /// Returns the index of a sender's stream in a run.

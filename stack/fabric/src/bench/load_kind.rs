@@ -28,7 +28,20 @@ pub enum LoadKind {
     Replay,
 }
 
+/// What tells a case from the other cases of its transport.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct CaseKey {
+    pub(crate) load: LoadKind,
+    pub(crate) bytes: usize,
+    pub(crate) offer: Option<String>,
+}
+
 impl LoadKind {
+    /// Returns whether all nodes take part, and not only a pair.
+    pub(crate) fn is_of_all_nodes(self) -> bool {
+        matches!(self, Self::Ring | Self::Locks | Self::Replay | Self::Cpgbench)
+    }
+
     /// Returns its name for people.
     #[must_use]
     pub fn name(self) -> &'static str {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::report::{LoadKind, RunFigures};
 use super::rings::{self, WARM_UP_SECONDS};
 use super::session::BenchSession;
+use super::subject::BenchSubject;
 use crate::load::{LockLoad, LockResult};
 use crate::locks::MESSAGE_BYTES;
 use crate::measure::LatencyHistogram;
@@ -26,20 +27,30 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     for _ in 0..plan.settings.repeat {
         for subject in plan.subjects().into_iter().filter(|subject| !subject.kind.is_corosync()) {
             for variant in [UNCONTENDED, CONTENDED] {
-                let run = session.attempt(subject, &format!("locks, {variant}"), |session| {
-                    session.link(subject, MESSAGE_BYTES)?;
-                    run_all(&mut session.group, variant == CONTENDED, plan.settings.seconds)
-                })?;
-                if let Some(run) = run {
-                    session.report.results_mut(subject).add(
-                        LoadKind::Locks,
-                        MESSAGE_BYTES,
-                        Some(variant.to_owned()),
-                        run,
-                    );
-                }
+                measure_once(session, subject, variant)?;
             }
         }
+    }
+    Ok(())
+}
+
+pub(super) fn measure_once(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    variant: &str,
+) -> Result<(), Error> {
+    let seconds = session.plan.settings.seconds;
+    let run = session.attempt(subject, &format!("locks, {variant}"), |session| {
+        session.link(subject, MESSAGE_BYTES)?;
+        run_all(&mut session.group, variant == CONTENDED, seconds)
+    })?;
+    if let Some(run) = run {
+        session.report.results_mut(subject).add(
+            LoadKind::Locks,
+            MESSAGE_BYTES,
+            Some(variant.to_owned()),
+            run,
+        );
     }
     Ok(())
 }

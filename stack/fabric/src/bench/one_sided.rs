@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::BenchPlan;
-use super::load_kind::queue_pairs_variant;
+use super::load_kind::{CaseKey, queue_pairs_variant};
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
+use super::subject::BenchSubject;
 use crate::load::{OneSidedLoad, OneSidedResult, OneSidedTest, PairRole};
 use crate::node_group::{LinkShape, NodeGroup};
 use crate::order::{NodeAnswer, NodeOrder};
@@ -48,28 +49,43 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     for _ in 0..plan.settings.repeat {
         for subject in plan.subjects().into_iter().filter(|subject| subject.kind == TransportKind::Rc) {
             for bytes in plan.settings.sizes.iter().copied() {
-                for PlannedTest { load, test, queue_pairs } in tests(plan) {
-                    let variant = queue_pairs_variant(queue_pairs);
-                    let suffix =
-                        variant.as_ref().map(|variant| format!(" over {variant}")).unwrap_or_default();
-                    let run = session.attempt(
-                        subject,
-                        &format!("{} of {bytes} bytes{suffix}", load.name()),
-                        |session| {
-                            session.link_as(
-                                subject,
-                                bytes,
-                                LinkShape::QueuePairs(queue_pairs, memory_order(test)),
-                            )?;
-                            Ok(figures(test, bytes, &run_test(&mut session.group, 0, test)?))
-                        },
-                    )?;
-                    if let Some(run) = run {
-                        session.report.results_mut(subject).add(load, bytes, variant, run);
-                    }
+                for test in tests(plan) {
+                    measure_once(session, subject, bytes, &test)?;
                 }
             }
         }
+    }
+    Ok(())
+}
+
+/// Adds one run to a case.
+pub(super) fn measure_case(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    key: &CaseKey,
+) -> Result<(), Error> {
+    let is_wanted =
+        |it: &PlannedTest| it.load == key.load && queue_pairs_variant(it.queue_pairs) == key.offer;
+    match tests(session.plan).into_iter().find(is_wanted) {
+        Some(test) => measure_once(session, subject, key.bytes, &test),
+        None => Ok(()),
+    }
+}
+
+fn measure_once(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    bytes: usize,
+    &PlannedTest { load, test, queue_pairs }: &PlannedTest,
+) -> Result<(), Error> {
+    let variant = queue_pairs_variant(queue_pairs);
+    let suffix = variant.as_ref().map(|variant| format!(" over {variant}")).unwrap_or_default();
+    let run = session.attempt(subject, &format!("{} of {bytes} bytes{suffix}", load.name()), |session| {
+        session.link_as(subject, bytes, LinkShape::QueuePairs(queue_pairs, memory_order(test)))?;
+        Ok(figures(test, bytes, &run_test(&mut session.group, 0, test)?))
+    })?;
+    if let Some(run) = run {
+        session.report.results_mut(subject).add(load, bytes, variant, run);
     }
     Ok(())
 }

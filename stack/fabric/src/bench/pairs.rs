@@ -6,6 +6,7 @@ use super::BenchPlan;
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
 use super::streams;
+use super::subject::BenchSubject;
 use crate::load::{PairRole, PingPongLoad, PingPongResult};
 use crate::node_group::NodeGroup;
 use crate::order::{NodeAnswer, NodeOrder};
@@ -20,20 +21,31 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     for _ in 0..plan.settings.repeat {
         for subject in plan.subjects().into_iter().filter(|subject| !subject.kind.is_corosync()) {
             for bytes in plan.settings.sizes.iter().copied() {
-                let run = session.attempt(subject, &format!("ping-pong of {bytes} bytes"), |session| {
-                    // Each size gets a new link, because a transport has as many buffers as fit its memory,
-                    // and short messages need many.
-                    let fits = session.link(subject, bytes)?;
-                    if fits { ping_pong(plan, &mut session.group, bytes).map(Some) } else { Ok(None) }
-                })?;
-                // The outer `None` means that the attempt has failed, and the inner one that the size does not fit.
-                let Some(Some(run)) = run else { continue };
-                session.report.results_mut(subject).add(LoadKind::PingPong, bytes, None, run);
-                streams::measure(session, subject, bytes)?;
+                if measure_ping_pong(session, subject, bytes)? {
+                    streams::measure(session, subject, bytes)?;
+                }
             }
         }
     }
     Ok(())
+}
+
+/// Does one run of a ping-pong. Returns false if it has failed, or if the transport cannot carry this size.
+pub(super) fn measure_ping_pong(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    bytes: usize,
+) -> Result<bool, Error> {
+    let plan = session.plan;
+    let run = session.attempt(subject, &format!("ping-pong of {bytes} bytes"), |session| {
+        // Each size gets a new link, because a transport has as many buffers as fit its memory,
+        // and short messages need many.
+        let fits = session.link(subject, bytes)?;
+        if fits { ping_pong(plan, &mut session.group, bytes).map(Some) } else { Ok(None) }
+    })?;
+    let Some(run) = run.flatten() else { return Ok(false) };
+    session.report.results_mut(subject).add(LoadKind::PingPong, bytes, None, run);
+    Ok(true)
 }
 
 /// Runs this load on one node, and its counterpart on the peer. Returns their results in that order.

@@ -29,6 +29,8 @@ pub(super) enum BenchStage {
     Locks,
     Timeout,
     Detection,
+    /// The further runs of open measurements. Only the results tell how many there will be.
+    Repeats,
 }
 
 /// The expected remaining time of one stage.
@@ -207,8 +209,34 @@ impl<'w> ProgressTracker<'w> {
         self.stage = stage;
     }
 
+    /// Sets the budgets for a series of repeats, which has this number of runs for each entry of `subjects`.
+    pub(super) fn expect_repeats(&mut self, subjects: impl Iterator<Item = BenchSubject>, runs: usize) {
+        let (stage, budgets) = (BenchStage::Repeats, &mut self.budgets);
+        budgets.remove_if(|budget| budget.stage == stage);
+        for subject in subjects {
+            let seconds = count(runs) * LINK_SECONDS;
+            budgets.total += seconds;
+            match budgets.all.iter_mut().find(|budget| budget.subject == subject && budget.stage == stage) {
+                Some(budget) => budget.remaining_seconds += seconds,
+                None => budgets.all.push(StageBudget {
+                    subject,
+                    stage,
+                    remaining_seconds: seconds,
+                    step_seconds: LINK_SECONDS,
+                }),
+            }
+        }
+    }
+
     /// Starts the next step of a transport.
     pub(super) fn begin(&mut self, subject: BenchSubject, activity: &str) {
+        let again = if self.stage == BenchStage::Repeats { ", once more" } else { "" };
+        self.announce(subject, &format!("{activity}{again}"));
+        self.budgets.spend_step(subject, self.stage);
+    }
+
+    /// Reports an activity that has no budget.
+    pub(super) fn announce(&mut self, subject: BenchSubject, activity: &str) {
         let elapsed = self.started.elapsed().as_secs_f64();
         let rest = self.budgets.estimate_remaining(elapsed);
         let done = elapsed / (elapsed + rest.as_secs_f64()).max(f64::MIN_POSITIVE);
@@ -219,7 +247,6 @@ impl<'w> ProgressTracker<'w> {
             done.min(1.0),
             rest,
         );
-        self.budgets.spend_step(subject, self.stage);
     }
 
     /// Ends the stage of a transport, which may have taken fewer steps than expected.

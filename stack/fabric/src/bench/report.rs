@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::comparison_plan::PlannedComparison;
+use super::control::LoopbackControl;
 use super::host_pair::HostPair;
 use super::linked_nodes::LinkedNodes;
+use super::load_kind::CaseKey;
 pub use super::load_kind::LoadKind;
 use super::recorded::RecordedFigures;
 use super::subject::BenchSubject;
@@ -33,6 +35,9 @@ pub struct FabricReport {
     /// The names of the hosts in the order of the nodes, from version 1.13 on. Nodes on this machine have none.
     #[serde(default)]
     pub hosts: Vec<String>,
+    /// The hosts of the parts that use only two, from version 1.14 on. Without it, they are the first two hosts.
+    #[serde(default)]
+    pub typical_pair: Option<[String; 2]>,
     /// The transports that were to be measured, each with a way of waiting, from version 1.13 on.
     #[serde(default)]
     pub planned_transports: Vec<(TransportKind, WaitMode)>,
@@ -152,6 +157,9 @@ pub struct TransportResults {
     pub pairs: Vec<HostPair>,
     /// The measured cases.
     pub cases: Vec<MeasuredCase>,
+    /// What the hosts achieved over loopback while a figure did not recover, from version 1.14 on.
+    #[serde(default)]
+    pub controls: Vec<LoopbackControl>,
     /// The lowest token timeout without a false failover.
     pub timeout: Option<SafeTimeout>,
     /// The times until failures were detected.
@@ -296,7 +304,7 @@ impl DetectionTimes {
 
 impl FabricReport {
     /// The version of the format that is written. Another major number is an incompatible format.
-    pub const FORMAT: &str = "1.13";
+    pub const FORMAT: &str = "1.14";
 
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
@@ -305,6 +313,7 @@ impl FabricReport {
             command: String::new(),
             settings,
             hosts: Vec::new(),
+            typical_pair: None,
             planned_transports: Vec::new(),
             environments: Vec::new(),
             networks: Vec::new(),
@@ -343,6 +352,15 @@ impl FabricReport {
                 network.ends.iter().map(|end| end.host.as_str()).collect()
             }
             _ => self.hosts.iter().map(String::as_str).collect(),
+        }
+    }
+
+    /// Returns the hosts of the parts that use only two, if the hosts have names.
+    #[must_use]
+    pub fn pair_hosts(&self) -> Option<[&str; 2]> {
+        match &self.typical_pair {
+            Some([one, other]) => Some([one, other]),
+            None => self.host_names().first_chunk().copied(),
         }
     }
 
@@ -408,6 +426,7 @@ impl TransportResults {
             may_leave_interface: false,
             pairs: Vec::new(),
             cases: Vec::new(),
+            controls: Vec::new(),
             timeout: None,
             detection: Vec::new(),
         }
@@ -422,6 +441,10 @@ impl TransportResults {
             || self.pairs.iter().any(|pair| !pair.runs.is_empty())
     }
 
+    pub(crate) fn subject(&self) -> BenchSubject {
+        BenchSubject { kind: self.kind, waiting: self.waiting, network: self.network }
+    }
+
     /// Adds a run to its case.
     pub(super) fn add(&mut self, load: LoadKind, bytes: usize, offer: Option<String>, run: RunFigures) {
         let same = |case: &&mut MeasuredCase| case.load == load && case.bytes == bytes && case.offer == offer;
@@ -433,6 +456,10 @@ impl TransportResults {
 }
 
 impl MeasuredCase {
+    pub(crate) fn key(&self) -> CaseKey {
+        CaseKey { load: self.load, bytes: self.bytes, offer: self.offer.clone() }
+    }
+
     /// Returns the value of a figure in each run that has it.
     #[must_use]
     pub fn values(&self, figure: &str) -> Vec<f64> {
@@ -535,11 +562,15 @@ mod tests {
         serde_json::from_value::<FabricReport>(stored.clone()).unwrap();
         stored.as_object_mut().unwrap().retain(|name, _| name != "verdicts" && name != "gains");
         assert_opens(&stored);
-        let mut stored: Value =
-            serde_json::from_str(include_str!("../../tests/data/report-1.12.json")).unwrap();
         let derived = ["kind", "format", "exit", "answer", "comparison", "verdicts", "gains"];
-        stored.as_object_mut().unwrap().retain(|name, _| !derived.contains(&name.as_str()));
-        assert_opens(&stored);
+        for text in [
+            include_str!("../../tests/data/report-1.12.json"),
+            include_str!("../../tests/data/report-1.13.json"),
+        ] {
+            let mut stored: Value = serde_json::from_str(text).unwrap();
+            stored.as_object_mut().unwrap().retain(|name, _| !derived.contains(&name.as_str()));
+            assert_opens(&stored);
+        }
     }
 
     fn assert_opens(old: &Value) {

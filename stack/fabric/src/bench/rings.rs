@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use super::load_kind::CaseKey;
 use super::report::{BenchSettings, LoadKind, RunFigures};
 use super::session::BenchSession;
+use super::subject::BenchSubject;
 use super::{BenchPlan, cpgbench, replay};
 use crate::load::{DefectCounts, OfferedLoad, RingEvent, RingLoad, RingNodeStatus, RingResult};
 use crate::measure::{LatencyHistogram, LatencyQuantiles};
@@ -24,23 +26,7 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     for _ in 0..plan.settings.repeat {
         for subject in plan.subjects() {
             for (bytes, offer) in sizes_and_offers(plan) {
-                if let OfferedLoad::Transfers(transfers) = offer {
-                    replay::measure(session, subject, offer.name(), transfers)?;
-                    continue;
-                }
-                // A recorded load is played to its end, with some time for the messages that are then in
-                // flight.
-                let seconds = offer.span().map_or(plan.settings.seconds, |span| span + plan.settings.seconds);
-                let ring = RingRun { token: plan.settings.token(), seconds, bytes, offer };
-                let activity = format!("ring, {bytes} bytes, {}", offer.name());
-                let results = session.attempt(subject, &activity, |session| {
-                    session.link(subject, plan.settings.packet)?;
-                    run_ring(&mut session.group, &plan.settings, &ring, DISCOVERY_LIMIT)?
-                        .map_err(RingNotFormed::into)
-                })?;
-                let Some(results) = results else { continue };
-                let run = run_figures(&results, offer);
-                session.report.results_mut(subject).add(LoadKind::Ring, bytes, Some(offer.name()), run);
+                measure_once(session, subject, bytes, offer)?;
             }
             if subject.kind.is_corosync()
                 && let Some(program) = plan.cpgbench.as_deref()
@@ -53,6 +39,43 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
                 }
             }
         }
+    }
+    Ok(())
+}
+
+/// Adds one run to a case.
+pub(super) fn measure_case(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    key: &CaseKey,
+) -> Result<(), Error> {
+    match session.plan.offers.iter().find(|offer| Some(offer.name()) == key.offer) {
+        Some(offer) => measure_once(session, subject, key.bytes, offer),
+        None => Ok(()),
+    }
+}
+
+fn measure_once(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    bytes: usize,
+    offer: &OfferedLoad,
+) -> Result<(), Error> {
+    if let OfferedLoad::Transfers(transfers) = offer {
+        return replay::measure(session, subject, offer.name(), transfers);
+    }
+
+    let settings = &session.plan.settings;
+    // A recorded load is played to its end, with some time for the messages that are then in flight.
+    let seconds = offer.span().map_or(settings.seconds, |span| span + settings.seconds);
+    let ring = RingRun { token: settings.token(), seconds, bytes, offer };
+    let results = session.attempt(subject, &format!("ring, {bytes} bytes, {}", offer.name()), |session| {
+        session.link(subject, settings.packet)?;
+        run_ring(&mut session.group, settings, &ring, DISCOVERY_LIMIT)?.map_err(RingNotFormed::into)
+    })?;
+    if let Some(results) = results {
+        let run = run_figures(&results, offer);
+        session.report.results_mut(subject).add(LoadKind::Ring, bytes, Some(offer.name()), run);
     }
     Ok(())
 }

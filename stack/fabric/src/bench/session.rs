@@ -6,8 +6,8 @@ use super::linked_nodes::LinkedNodes;
 use super::progress::ProgressTracker;
 use super::report::FabricReport;
 use super::subject::BenchSubject;
-use crate::node_group::{LinkShape, NodeGroup, NodePlacement};
-use crate::transport::{Error, TransportLimits};
+use crate::node_group::{LinkShape, NodeGroup};
+use crate::transport::{Error, NodeId, TransportLimits};
 
 /// The number of failures after which a transport is not tried again. Each may take a minute.
 const FAILURES_MAX: usize = 3;
@@ -18,7 +18,8 @@ pub(super) struct BenchSession<'a, 'b> {
     pub(super) group: NodeGroup,
     pub(super) report: &'a mut FabricReport,
     pub(super) progress: &'a mut ProgressTracker<'b>,
-    nodes: NodePlacement,
+    /// The numbers that the nodes of the group have in the whole benchmark.
+    pub(super) nodes: Vec<NodeId>,
 }
 
 impl<'a, 'b> BenchSession<'a, 'b> {
@@ -28,11 +29,19 @@ impl<'a, 'b> BenchSession<'a, 'b> {
     /// A node cannot be started or reached.
     pub(super) fn start(
         plan: &'a BenchPlan,
-        nodes: NodePlacement,
+        nodes: Vec<NodeId>,
         report: &'a mut FabricReport,
         progress: &'a mut ProgressTracker<'b>,
     ) -> Result<Self, Error> {
-        Ok(Self { plan, group: NodeGroup::start(&nodes, &plan.stop)?, report, progress, nodes })
+        Ok(Self { plan, group: plan.start_nodes(&nodes)?, report, progress, nodes })
+    }
+
+    /// Replaces the nodes, whose state is unknown after a failure.
+    pub(super) fn restart(&mut self) -> Result<(), Error> {
+        // The old nodes must go first, because one that did not answer may answer later.
+        self.group.shut_down();
+        self.group = self.plan.start_nodes(&self.nodes)?;
+        Ok(())
     }
 
     /// Runs a measurement over a transport. If it fails, the report gets the reason, the nodes are replaced,
@@ -47,7 +56,7 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         attempt: impl FnOnce(&mut Self) -> Result<T, Error>,
     ) -> Result<Option<T>, Error> {
         // Over a dead link, each measurement would only wait for its time limit.
-        let dead = self.report.dead_pair(subject, self.group.count()).map(|pair| pair.hosts.join(" and "));
+        let dead = self.report.failed_pair(subject, &self.nodes).map(|pair| pair.hosts.join(" and "));
         let results = self.report.results_mut(subject);
         results.optional = self.plan.is_optional(subject);
         if let Some(hosts) = dead.as_ref().filter(|_| results.troubles.is_empty()) {
@@ -72,10 +81,7 @@ impl<'a, 'b> BenchSession<'a, 'b> {
             }
             error => results.troubles.push(format!("{activity}: {error}")),
         }
-        // The old nodes must go first: one that did not answer may answer later, and a node serves one
-        // benchmark at a time.
-        self.group.shut_down();
-        self.group = NodeGroup::start(&self.nodes, &self.plan.stop)?;
+        self.restart()?;
         Ok(None)
     }
 
@@ -97,11 +103,10 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         message_bytes: usize,
         shape: LinkShape,
     ) -> Result<TransportLimits, Error> {
-        let linked = self.group.link(&self.plan.link_request(subject, message_bytes, shape))?;
+        let linked = self.plan.link_nodes(&mut self.group, &self.nodes, subject, message_bytes, shape)?;
         // This must happen now: new nodes describe their machines only when they link, and emulated results
         // must be marked.
-        self.report
-            .record_link(subject, &LinkedNodes::new(&self.group, (0..self.group.count()).collect(), linked));
+        self.report.record_link(subject, &LinkedNodes::new(&self.group, self.nodes.clone(), linked));
         let results = self.report.results_mut(subject);
         // RDMA sizes its buffers for each link, so the report keeps the limits with the longest message. Those of
         // another shape count only if there are no others.

@@ -12,7 +12,7 @@ use crate::load::{OneSidedResult, OneSidedTest, PairRole, StreamLoad, StreamResu
 use crate::measure::KernelTime;
 use crate::node_group::{LinkShape, NodeGroup};
 use crate::order::{NodeAnswer, NodeOrder};
-use crate::transport::{Error, MemoryOrder, RdmaOperation, TransportKind};
+use crate::transport::{Error, MemoryOrder, NodeId, RdmaOperation, TransportKind};
 
 /// Shorter messages show the cost of a message, and not the bandwidth.
 pub const BULK_BYTES: usize = 32 << 10;
@@ -21,21 +21,27 @@ pub const CONNECTIONS: usize = 8;
 /// How long messages may still be in flight after the sender has ended.
 const DRAIN_TIME: Duration = Duration::from_millis(200);
 
-/// Does one run of each stream of a transport, which is linked already.
+/// Does one run of each stream of a transport.
 pub(super) fn measure(
     session: &mut BenchSession<'_, '_>,
     subject: BenchSubject,
     bytes: usize,
 ) -> Result<(), Error> {
-    let load = StreamLoad {
-        role: PairRole::Asks,
-        peer: 1,
-        bytes,
-        seconds: session.plan.settings.seconds,
-        announces: false,
-    };
-    let activity = format!("stream of {bytes} bytes");
-    let run = session.attempt(subject, &activity, |session| {
+    measure_one_connection(session, subject, bytes)?;
+    if needs_connections(session, subject, bytes) {
+        measure_connections(session, subject, bytes)?;
+    }
+    Ok(())
+}
+
+pub(super) fn measure_one_connection(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    bytes: usize,
+) -> Result<(), Error> {
+    let load = load_to(1, bytes, session.plan.settings.seconds);
+    let run = session.attempt(subject, &format!("stream of {bytes} bytes"), |session| {
+        session.link(subject, bytes)?;
         if subject.kind != TransportKind::Rc || !session.group.is_up_to_date() {
             return session.group.with_kernel_time(|group| stream(group, load, DRAIN_TIME));
         }
@@ -43,26 +49,33 @@ pub(super) fn measure(
         session.link_as(subject, bytes, LinkShape::QueuePairs(1, MemoryOrder::Relaxed))?;
         session.group.with_kernel_time(|group| stream_without_copies(group, load))
     })?;
-    let Some((results, kernel)) = run else { return Ok(()) };
-    session.report.results_mut(subject).add(LoadKind::Stream, bytes, None, figures(results, kernel));
-
-    if !needs_connections(session, subject, bytes) {
-        return Ok(());
+    if let Some((results, kernel)) = run {
+        session.report.results_mut(subject).add(LoadKind::Stream, bytes, None, figures(results, kernel));
     }
+    Ok(())
+}
+
+pub(super) fn measure_connections(
+    session: &mut BenchSession<'_, '_>,
+    subject: BenchSubject,
+    bytes: usize,
+) -> Result<(), Error> {
+    let load = load_to(1, bytes, session.plan.settings.seconds);
     let variant = connections_variant(CONNECTIONS);
-    let run = session.attempt(subject, &format!("{activity} over {variant}"), |session| {
+    let run = session.attempt(subject, &format!("stream of {bytes} bytes over {variant}"), |session| {
         session.link_as(subject, bytes, LinkShape::Connections(CONNECTIONS))?;
         session.group.with_kernel_time(|group| stream(group, load, DRAIN_TIME))
     })?;
     if let Some((results, kernel)) = run {
-        session.report.results_mut(subject).add(
-            LoadKind::Stream,
-            bytes,
-            Some(variant),
-            figures(results, kernel),
-        );
+        let run = figures(results, kernel);
+        session.report.results_mut(subject).add(LoadKind::Stream, bytes, Some(variant), run);
     }
     Ok(())
+}
+
+/// Returns the load of a node that streams to its peer.
+pub(super) fn load_to(peer: NodeId, bytes: usize, seconds: f64) -> StreamLoad {
+    StreamLoad { role: PairRole::Asks, peer, bytes, seconds, announces: false }
 }
 
 /// Returns whether these are long messages of TCP over IPoIB, or of TCP that is compared with RDMA.

@@ -1,13 +1,13 @@
 //! Decides which transport is measured on which network.
 
 use super::BenchPlan;
-use crate::node_group::{LinkRequest, LinkShape};
+use crate::node_group::{LinkRequest, LinkShape, LinkedTransport, NodeGroup};
 use crate::survey::SharedNetwork;
-use crate::transport::{TransportKind, WaitMode};
+use crate::transport::{Error, NodeId, TransportKind, WaitMode};
 
 /// One transport on one network with one way of waiting, which is one entry of the report.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) struct BenchSubject {
+pub(crate) struct BenchSubject {
     pub(super) kind: TransportKind,
     pub(super) waiting: WaitMode,
     /// The index of its network in the plan. Without one, the nodes use their own addresses.
@@ -108,20 +108,28 @@ impl BenchPlan {
         planned.is_some_and(|planned| planned.optional.contains(&subject.kind))
     }
 
-    /// Returns the request that links a subject on all nodes.
-    pub(super) fn link_request(
+    /// Starts some of the nodes, or connects to them.
+    pub(super) fn start_nodes(&self, nodes: &[NodeId]) -> Result<NodeGroup, Error> {
+        NodeGroup::start(&self.nodes.select(nodes), &self.stop)
+    }
+
+    /// Links a subject in a group that consists of these nodes.
+    pub(super) fn link_nodes(
         &self,
+        group: &mut NodeGroup,
+        nodes: &[NodeId],
         subject: BenchSubject,
         bytes: usize,
         shape: LinkShape,
-    ) -> LinkRequest<'_> {
-        LinkRequest {
+    ) -> Result<LinkedTransport, Error> {
+        let network = self.network(subject).map(|network| network.between(nodes));
+        group.link(&LinkRequest {
             device: self.device.as_deref(),
-            network: self.network(subject),
+            network: network.as_ref(),
             priority: self.settings.priority,
             shape,
             ..LinkRequest::new(subject.kind, subject.waiting, bytes)
-        }
+        })
     }
 
     /// Returns the network of a subject.

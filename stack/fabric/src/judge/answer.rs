@@ -9,7 +9,7 @@ use super::gains::RdmaGains;
 use super::key_figures::{KEY_FIGURES, KeyKind};
 use super::matrix::HostMatrix;
 use super::verdict::FabricVerdict;
-use super::{busy_warning, format_number, leading_transports, replay, shared_cases};
+use super::{busy_warning, format_number, leading_transports, never_settled, replay, shared_cases};
 
 /// One sentence, its reasons, and what limits it.
 #[derive(Serialize)]
@@ -35,13 +35,15 @@ impl FabricAnswer {
             return Self { headline: comparison.headline(), reasons: comparison.reasons(), cautions };
         }
 
+        cautions.extend(HostMatrix::all(report).iter().flat_map(HostMatrix::suspicions));
+
         // The ranges cover all networks, and would blur a comparison of latency and bandwidth on one.
         let is_compared =
             RdmaGains::main(report).is_some_and(|it| it.leading().iter().all(|gain| gain.need.is_of_link()));
         let ranges = if is_compared { Vec::new() } else { ranges(report) };
         let mut first = about_rdma(report);
-        // The second sentence says what the headline is about.
-        let after_headline = first.len().min(2);
+        // The second sentence says what the headline is about. Figures from an outlier must not lead, though.
+        let after_headline = if HostMatrix::is_pair_atypical(report) { 0 } else { first.len().min(2) };
         first.splice(
             after_headline..after_headline,
             HostMatrix::all(report).iter().flat_map(HostMatrix::findings),
@@ -65,8 +67,21 @@ fn cautions(report: &FabricReport) -> Vec<String> {
         cautions.push(String::from("The hosts have settings that may limit the result; see the warnings."));
     }
     cautions.extend(busy_warning(report));
+    cautions.extend(unsettled_warning(report));
     cautions.extend(replay::notes(report));
     cautions
+}
+
+fn unsettled_warning(report: &FabricReport) -> Option<String> {
+    /// The most figures that are named. The JSON has all.
+    const NAMED_MAX: usize = 3;
+
+    let mut figures = Some(never_settled(report)).filter(|figures| !figures.is_empty())?;
+    if figures.len() > NAMED_MAX {
+        let more = figures.split_off(NAMED_MAX).len();
+        figures.push(format!("and {more} more, which the field `unsettled` of the JSON names"));
+    }
+    Some(format!("These figures never settled, so they make a weak baseline: {}.", figures.join("; ")))
 }
 
 /// Says what RDMA gains on the network that was planned to give the answer, and then in the other comparisons.
@@ -96,10 +111,12 @@ fn about_main(report: &FabricReport, gains: &RdmaGains) -> Vec<String> {
         vec![format!("Compared with {}{}, {}.", gains.against(), gains.on_card(), gains.summary()), subject];
     let of_link = gains.leading().into_iter().filter(|gain| gain.need.is_of_link());
     sentences.extend(of_link.map(|gain| gain.text.clone()));
-    if let [first, second, _, ..] = report.host_names()[..]
+    if let Some([first, second]) = report.pair_hosts()
+        && report.host_names().len() > 2
         && gains.leading().iter().all(|gain| gain.need.is_of_link())
     {
-        sentences.push(format!("These figures were measured between {first} and {second}."));
+        let doubt = if HostMatrix::is_pair_atypical(report) { ", which are no typical pair" } else { "" };
+        sentences.push(format!("These figures were measured between {first} and {second}{doubt}."));
     }
     sentences.extend(gains.summary_for_cluster().map(|summary| format!("For a cluster, {summary}.")));
     sentences

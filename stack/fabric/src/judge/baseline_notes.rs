@@ -1,6 +1,6 @@
 //! Says in which ways a baseline was measured differently from this run.
 
-use super::busy_warning;
+use super::{busy_warning, never_settled};
 use crate::bench::{FabricReport, LoadKind};
 use crate::transport::TransportKind;
 
@@ -26,6 +26,11 @@ pub(super) fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<S
     }
     if busy_warning(before).is_some() {
         notes.push(String::from("The baseline was measured on a busy machine."));
+    }
+    if !never_settled(before).is_empty() {
+        notes.push(String::from(
+            "Some figures of the baseline never settled, so a small change in them can pass. Its field `unsettled` names them.",
+        ));
     }
     notes
 }

@@ -1,35 +1,16 @@
-//! Decides whether a figure has changed between two sets of runs.
+//! Decides whether a time or a rate has changed.
 //!
-//! The sets were measured at different times, so the load of the machines may differ by more than the scatter
-//! within either shows. A confidence interval alone would often call an unchanged link worse.
+//! Other work only makes a run slower. One good run therefore proves that the link is sound, while any number of bad
+//! runs proves nothing until the machines are known to have been fast enough.
 
 use serde::Serialize;
 
-use crate::bench::HostPair;
+use crate::bench::{RUNS_MIN, median};
 
-/// The number of runs that each side needs.
-const RUNS_MIN: usize = 5;
 /// A smaller factor is no change.
 pub(super) const TOLERANCE: f64 = 1.25;
-/// Runs are steady if the scatters of both sides together are within this factor. A link keeps its pace that
-/// well, and a share of a processor seldom does.
-const STEADY: f64 = 1.06;
-/// The factor that a shared processor may explain, unless the link sets the pace.
-pub(super) const SHARED_TOLERANCE: f64 = 10.0;
-
-/// A receiver that works for less than this part of the time is waiting for the link.
-pub(super) const MOSTLY_WAITING: f64 = 0.15;
-/// What the wait for a shared processor can add to a latency, in microseconds.
-pub(super) const LATENCY_SCHEDULING_US: f64 = 50.0;
-
-/// A smaller rise in the share of lost messages is no change.
-const LOSS_TOLERANCE: f64 = 0.002;
-/// Fewer losses are no evidence, because one stall can cause them.
-const LOSSES_MIN: f64 = 5.0;
-/// With fewer messages, a loss of 1 % could go unseen.
-const MESSAGES_MIN: f64 = 500.0;
-/// The highest probability with which chance may explain a rise of the losses.
-const CHANCE: f64 = 0.001;
+/// The link is at fault if loopback is at least this many times as fast.
+pub(super) const HEADROOM: f64 = 2.0;
 
 /// How a figure or a whole run compares with the baseline, the gravest first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -37,7 +18,7 @@ const CHANCE: f64 = 0.001;
 pub enum FabricChange {
     /// It is clearly worse.
     Worse,
-    /// Noise hides the answer, or something could not be compared.
+    /// A busy host hides the answer, or something could not be compared.
     Undecided,
     /// It is clearly better.
     Better,
@@ -57,134 +38,181 @@ impl FabricChange {
     }
 }
 
-/// What the nodes' processors may have added to a difference.
+/// The runs of a figure, converted so that less is better.
+#[derive(Clone, Default)]
+pub(super) struct FigureRuns {
+    pub(super) costs: Vec<f64>,
+    /// For the time of a request and its reply, the fastest one of each run. It did not have to wait for a processor.
+    pub(super) fastest: Vec<f64>,
+}
+
+/// How the machines and the link combine in a figure.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum CostKind {
+    /// The inverse of a rate. The slower of the two sets the pace.
+    Rate,
+    /// A time, to which both add. A rise by less than the resolution is no change.
+    Time { resolution: f64 },
+}
+
+/// What is known about the hosts while a figure was measured.
+pub(super) enum HostEvidence {
+    /// They were idle, and the link is real hardware.
+    Idle,
+    /// Each has run the same load over loopback.
+    Controls { hosts: Vec<HostControl>, is_busy: bool },
+    /// They may have been busy, and there is no control. The runs themselves may suggest that the processors set the pace.
+    Unknown { points_to_processors: bool },
+}
+
+/// What a host has achieved over loopback, in the unit of the costs.
+pub(super) struct HostControl {
+    pub(super) host: String,
+    /// The cost of a rate, or the median of a time.
+    pub(super) usual: f64,
+    /// For a time, that of the slowest message, which shows how long the host keeps a node waiting.
+    pub(super) slowest: f64,
+}
+
+/// The verdict on the runs of one figure.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Judgement {
+    pub(super) change: FabricChange,
+    /// The hosts whose controls leave it undecided.
+    pub(super) busy_hosts: Vec<String>,
+    /// Whether it is worse by more than its runs scatter, so that further runs are unlikely to recover.
+    pub(super) is_clear: bool,
+}
+
+impl Judgement {
+    pub(super) fn plain(change: FabricChange) -> Self {
+        Self { change, busy_hosts: Vec::new(), is_clear: false }
+    }
+
+    pub(super) fn passes(&self) -> bool {
+        matches!(self.change, FabricChange::Same | FabricChange::Better)
+    }
+}
+
+/// The cost that one run must come close to.
 #[derive(Clone, Copy)]
-pub(super) enum Disturbance {
-    /// The nodes had quiet machines of their own.
-    Quiet,
-    /// They shared processors, which can steadily add this cost.
-    Delay(f64),
-    /// They shared processors, and those may have limited the figure.
-    Bottleneck,
+pub(super) struct CostTarget {
+    pub(super) kind: CostKind,
+    pub(super) usual: f64,
+    pub(super) fastest: Option<f64>,
+    pub(super) tolerance: f64,
 }
 
-/// The order statistics of the runs of a figure of which less is better.
-struct CostSpread {
-    best: f64,
-    lower_quartile: f64,
-    median: f64,
-    upper_quartile: f64,
-}
-
-impl CostSpread {
-    fn new(mut costs: Vec<f64>) -> Option<Self> {
-        costs.sort_by(f64::total_cmp);
-        let count = costs.len();
-        (count >= RUNS_MIN).then(|| Self {
-            // Among many runs, one may be good by luck.
-            best: costs[count / 10],
-            lower_quartile: costs[count / 4],
-            median: costs[count / 2],
-            upper_quartile: costs[count - 1 - count / 4],
-        })
+impl CostTarget {
+    /// Returns the target that the runs of a baseline set.
+    pub(super) fn of_baseline(kind: CostKind, before: &FigureRuns) -> Option<Self> {
+        let mut usual = median(before.costs.clone())?;
+        if kind == CostKind::Rate {
+            // If most runs of the baseline were disturbed, their median would let a link pass at half its rate.
+            usual = usual.min(good_run(&before.costs) * TOLERANCE);
+        }
+        Some(Self { kind, usual, fastest: median(before.fastest.clone()), tolerance: TOLERANCE })
     }
 
-    /// Returns the factor within which the better half or the middle half of the runs agree.
-    fn scatter(&self) -> f64 {
-        (self.median / self.best).min(self.upper_quartile / self.lower_quartile)
+    fn limit(self, cost: f64) -> f64 {
+        match self.kind {
+            CostKind::Rate => cost * self.tolerance,
+            CostKind::Time { resolution } => cost * self.tolerance + resolution,
+        }
     }
 
-    /// Returns whether even the best run is clearly worse than a usual one of `other`.
-    fn is_worse_than(&self, other: &Self, disturbance: Disturbance) -> bool {
-        let is_steady = self.scatter() * other.scatter() <= STEADY;
-        let limit = match disturbance {
-            Disturbance::Quiet => other.upper_quartile * TOLERANCE,
-            Disturbance::Delay(delay) if is_steady => other.median * TOLERANCE + delay,
-            Disturbance::Delay(delay) => other.median * SHARED_TOLERANCE + delay,
-            Disturbance::Bottleneck => other.median * SHARED_TOLERANCE,
-        };
-        self.best > limit
+    pub(super) fn accepts(self, cost: f64) -> bool {
+        cost <= self.limit(self.usual)
     }
 
-    fn keeps_up_with(&self, other: &Self) -> bool {
-        self.best.is_finite()
-            && self.best <= other.best * TOLERANCE
-            && self.median <= other.upper_quartile * TOLERANCE
-    }
-}
-
-/// Compares the runs of a figure of which less is better.
-pub(super) fn of_costs(before: Vec<f64>, now: Vec<f64>, disturbance: Disturbance) -> FabricChange {
-    let (Some(before), Some(now)) = (CostSpread::new(before), CostSpread::new(now)) else {
-        return FabricChange::Undecided;
-    };
-
-    if now.is_worse_than(&before, disturbance) {
-        FabricChange::Worse
-    } else if before.is_worse_than(&now, disturbance) {
-        FabricChange::Better
-    } else if now.keeps_up_with(&before) && before.keeps_up_with(&now) {
-        FabricChange::Same
-    } else {
-        FabricChange::Undecided
-    }
-}
-
-/// The messages of one or more runs, and how many of them were lost or sent again.
-#[derive(Clone, Copy)]
-pub(super) struct LossCount {
-    pub(super) lost: f64,
-    pub(super) sent: f64,
-}
-
-impl LossCount {
-    /// Returns the losses of each run of a pair.
-    pub(super) fn of_pair(pair: &HostPair) -> Vec<Self> {
-        pair.runs.iter().map(|run| Self { lost: run.lost as f64, sent: run.messages as f64 }).collect()
+    /// Returns whether the best run would fail even if it had been disturbed as much as a usual run is beside it.
+    pub(super) fn is_far_from(self, costs: &[f64]) -> bool {
+        is_far_above(self.limit(self.usual), costs)
     }
 
-    pub(super) fn total(runs: &[Self]) -> Self {
-        Self { lost: runs.iter().map(|run| run.lost).sum(), sent: runs.iter().map(|run| run.sent).sum() }
+    /// Returns by how much the fastest message has become slower, if that is a change.
+    fn rise_of_fastest(self, now: &FigureRuns) -> Option<f64> {
+        let (before, fastest) = (self.fastest?, now.fastest.iter().copied().reduce(f64::min)?);
+        (fastest > self.limit(before)).then_some(fastest - before)
     }
 
-    pub(super) fn share(self) -> f64 {
-        self.lost / self.sent.max(1.0)
+    /// Returns whether the fastest messages are known, and as fast as before.
+    pub(super) fn keeps_fastest(self, now: &FigureRuns) -> bool {
+        self.fastest.is_some() && !now.fastest.is_empty() && self.rise_of_fastest(now).is_none()
     }
 
-    fn exceeds(self, other: Self) -> bool {
-        self.share() > 2.0 * other.share() + LOSS_TOLERANCE
+    /// Returns whether a host was too fast to have caused the change.
+    fn clears(self, control: &HostControl, now: &FigureRuns) -> bool {
+        let best = best_run(&now.costs);
+        if self.kind == CostKind::Rate {
+            return best >= HEADROOM * control.usual;
+        }
+        // A usual message may wait for the host as long as the slowest one over loopback. The fastest one does not wait.
+        let is_usual_late = !self.accepts(best) && best - self.usual >= HEADROOM * control.slowest;
+        is_usual_late || self.rise_of_fastest(now).is_some_and(|rise| rise >= HEADROOM * control.usual)
     }
-}
 
-/// Compares the losses of two sets of runs. Up to the share `spurious`, they may be no real ones.
-pub(super) fn of_losses(before: &[LossCount], now: &[LossCount], spurious: f64) -> FabricChange {
-    let (old, new) = (LossCount::total(before), LossCount::total(now));
-    if new.share() > spurious && loses_more(now, old) {
-        FabricChange::Worse
-    } else if old.share() > spurious && loses_more(before, new) {
-        FabricChange::Better
-    } else if new.share() > old.share() * TOLERANCE + LOSS_TOLERANCE || new.sent < MESSAGES_MIN {
-        FabricChange::Undecided
-    } else {
-        FabricChange::Same
+    /// Says whether the runs reach the target, and if not, whether the link is at fault.
+    pub(super) fn judge(self, now: &FigureRuns, evidence: &HostEvidence) -> Judgement {
+        if self.accepts(best_run(&now.costs)) && self.rise_of_fastest(now).is_none() {
+            return Judgement::plain(FabricChange::Same);
+        }
+        if now.costs.len() < RUNS_MIN {
+            return Judgement::plain(FabricChange::Undecided);
+        }
+
+        let is_far = self.is_far_from(&now.costs)
+            || self.fastest.is_some_and(|before| is_far_above(self.limit(before), &now.fastest));
+        let worse = Judgement { is_clear: is_far, ..Judgement::plain(FabricChange::Worse) };
+        match evidence {
+            HostEvidence::Idle => worse,
+            HostEvidence::Unknown { points_to_processors: false } if is_far => worse,
+            HostEvidence::Unknown { .. } => Judgement::plain(FabricChange::Undecided),
+            HostEvidence::Controls { hosts, is_busy } => {
+                let busy = hosts.iter().filter(|control| !self.clears(control, now));
+                let busy_hosts = Vec::from_iter(busy.map(|control| control.host.clone()));
+                if busy_hosts.is_empty() {
+                    worse
+                } else if *is_busy && self.keeps_fastest(now) {
+                    // The link is as fast as ever, and the control shows where the other messages have waited.
+                    Judgement::plain(FabricChange::Same)
+                } else {
+                    Judgement { busy_hosts, ..Judgement::plain(FabricChange::Undecided) }
+                }
+            }
+        }
+    }
+
+    /// Like [`judge`](Self::judge), but it also recognises runs that are clearly better than those of the baseline.
+    pub(super) fn compare(self, before: &FigureRuns, now: &FigureRuns, evidence: &HostEvidence) -> Judgement {
+        let judgement = self.judge(now, evidence);
+        let is_better =
+            median(now.costs.clone()).is_some_and(|usual| is_far_above(self.limit(usual), &before.costs));
+        if judgement.passes() && is_better { Judgement::plain(FabricChange::Better) } else { judgement }
     }
 }
 
-/// Returns whether most runs lose more than `other`, and chance does not explain it.
-fn loses_more(runs: &[LossCount], other: LossCount) -> bool {
-    let total = LossCount::total(runs);
-    let lossy_runs = runs.iter().filter(|run| run.exceeds(other)).count();
-    total.exceeds(other)
-        && total.lost >= LOSSES_MIN
-        && 2 * lossy_runs > runs.len()
-        && chance([total, other]) < CHANCE
+pub(super) fn best_run(costs: &[f64]) -> f64 {
+    costs.iter().copied().fold(f64::INFINITY, f64::min)
 }
 
-/// Returns Chernoff's bound on the probability that equally good links share their losses so unevenly.
-fn chance(sides: [LossCount; 2]) -> f64 {
-    let common_share = LossCount::total(&sides).share();
-    let lossy = sides.iter().filter(|side| side.lost > 0.0);
-    lossy.map(|side| side.lost * (common_share / side.share()).ln()).sum::<f64>().exp()
+/// Returns the best run, without the best tenth. Among many runs, one may be good by luck.
+fn good_run(costs: &[f64]) -> f64 {
+    let mut sorted = costs.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    sorted.get(sorted.len() / 10).copied().unwrap_or(f64::INFINITY)
+}
+
+fn is_far_above(limit: f64, costs: &[f64]) -> bool {
+    let Some(usual) = median(costs.to_vec()) else { return false };
+    let best = best_run(costs);
+    best > limit && (best.is_infinite() || best * (best / usual) > limit)
+}
+
+/// Returns whether most runs come close to the good ones, so that their median shows the link and not other work.
+pub(super) fn has_settled(kind: CostKind, costs: &[f64]) -> bool {
+    let target = CostTarget { kind, usual: good_run(costs), fastest: None, tolerance: TOLERANCE };
+    median(costs.to_vec()).is_none_or(|usual| target.accepts(usual))
 }
 
 #[cfg(test)]
@@ -193,58 +221,77 @@ mod tests {
 
     use super::*;
 
-    const STEADY_RUNS: [f64; 5] = [100.0, 101.0, 102.0, 103.0, 400.0];
-    const SCATTERED_RUNS: [f64; 5] = [50.0, 70.0, 100.0, 150.0, 400.0];
+    const TIME: CostKind = CostKind::Time { resolution: 0.0 };
+    const NO_CONTROL: HostEvidence = HostEvidence::Unknown { points_to_processors: false };
 
-    fn scaled(runs: [f64; 5], factor: f64, disturbance: Disturbance) -> FabricChange {
-        of_costs(runs.into(), runs.map(|run| run * factor).into(), disturbance)
+    fn rates(runs: &[f64]) -> FigureRuns {
+        FigureRuns { costs: runs.iter().map(|rate| rate.recip()).collect(), fastest: Vec::new() }
     }
 
-    fn losses(before: [u8; 5], now: [u8; 5], sent: f64) -> FabricChange {
-        let [before, now] = [before, now].map(|runs| runs.map(|lost| LossCount { lost: lost.into(), sent }));
-        of_losses(&before, &now, 0.0)
+    fn times(usual: f64, fastest: f64) -> FigureRuns {
+        FigureRuns { costs: vec![usual; 5], fastest: vec![fastest; 5] }
     }
 
-    #[test]
-    fn one_disturbed_run_hides_no_change() {
-        for disturbance in [Disturbance::Quiet, Disturbance::Delay(0.0)] {
-            let changes = [2.0, 1.1, 0.5].map(|factor| scaled(STEADY_RUNS, factor, disturbance));
-            assert_eq!(changes, [Worse, Same, Better]);
-        }
+    /// Returns the controls of an idle host `a`, and of a host `b` with these costs.
+    fn controls(usual: f64, slowest: f64) -> HostEvidence {
+        let host = |name: &str, usual, slowest| HostControl { host: name.to_owned(), usual, slowest };
+        HostEvidence::Controls { hosts: vec![host("a", 0.0, 0.0), host("b", usual, slowest)], is_busy: true }
     }
 
-    #[test]
-    fn what_a_shared_processor_explains_is_undecided() {
-        assert_eq!(scaled(STEADY_RUNS, 3.0, Disturbance::Bottleneck), Undecided);
-        assert_eq!(scaled(STEADY_RUNS, 3.0, Disturbance::Delay(500.0)), Undecided);
-        assert_eq!(scaled(SCATTERED_RUNS, 4.0, Disturbance::Delay(0.0)), Undecided);
+    fn compare(kind: CostKind, before: &FigureRuns, now: &FigureRuns, evidence: &HostEvidence) -> Judgement {
+        CostTarget::of_baseline(kind, before).unwrap().compare(before, now, evidence)
     }
 
-    #[test]
-    fn runs_of_starved_nodes_that_agree_by_chance_are_not_steady() {
-        let rates = [[74.0, 85.0, 85.0, 90.0, 128.0], [44.0, 51.0, 53.0, 55.0, 62.0]];
-        let [before, now] = rates.map(|runs: [f64; 5]| runs.map(f64::recip).into());
-        assert_eq!(of_costs(before, now, Disturbance::Delay(0.0)), Undecided);
+    fn from_100(now: &[f64], evidence: &HostEvidence) -> Judgement {
+        compare(CostKind::Rate, &rates(&[100.0; 5]), &rates(now), evidence)
     }
 
     #[test]
-    fn no_noise_excuses_a_collapse() {
-        for factor in [100.0, f64::INFINITY] {
-            assert_eq!(scaled(SCATTERED_RUNS, factor, Disturbance::Bottleneck), Worse);
-        }
+    fn one_good_run_is_enough() {
+        assert_eq!(from_100(&[10.0, 20.0, 81.0, 5.0, 9.0], &HostEvidence::Idle).change, Same);
+        assert_eq!(from_100(&[10.0, 20.0, 79.0, 5.0, 9.0], &HostEvidence::Idle).change, Worse);
+        assert_eq!(from_100(&[200.0; 5], &NO_CONTROL).change, Better);
     }
 
     #[test]
-    fn a_loss_of_one_percent_is_a_change() {
-        assert_eq!(losses([0; 5], [2, 3, 3, 5, 5], 400.0), Worse);
-        assert_eq!(losses([2, 3, 3, 5, 5], [0; 5], 400.0), Better);
-        assert_eq!(losses([2, 3, 3, 5, 5], [4; 5], 400.0), Same);
+    fn a_rate_is_worse_if_loopback_is_twice_as_fast() {
+        assert_eq!(from_100(&[50.0; 5], &controls(1.0 / 101.0, 0.0)).change, Worse);
+
+        let undecided = from_100(&[50.0; 5], &controls(1.0 / 99.0, 0.0));
+        assert_eq!((undecided.change, undecided.busy_hosts), (Undecided, vec![String::from("b")]));
     }
 
     #[test]
-    fn one_burst_of_losses_or_few_messages_decide_nothing() {
-        assert_eq!(losses([0; 5], [0, 0, 90, 0, 0], 400.0), Undecided);
-        assert_eq!(losses([0; 5], [1; 5], 200.0), Undecided);
-        assert_eq!(losses([0; 5], [0; 5], 20.0), Undecided);
+    fn a_time_is_worse_if_the_hosts_cannot_have_added_it() {
+        let change = |now, evidence| compare(TIME, &times(1000.0, 900.0), &now, &evidence).change;
+
+        assert_eq!(change(times(2000.0, 1900.0), controls(20.0, 9000.0)), Worse);
+        assert_eq!(change(times(2000.0, 1900.0), controls(600.0, 9000.0)), Undecided);
+        assert_eq!(change(times(2000.0, 900.0), controls(20.0, 400.0)), Worse);
+        assert_eq!(change(times(2000.0, 900.0), controls(20.0, 9000.0)), Same);
+    }
+
+    #[test]
+    fn a_disturbed_baseline_hides_no_regression() {
+        let before = rates(&[100.0, 55.0, 50.0, 40.0, 30.0]);
+        assert_eq!(compare(CostKind::Rate, &before, &rates(&[50.0; 5]), &NO_CONTROL).change, Worse);
+        assert_eq!(compare(TIME, &times(3000.0, 900.0), &times(3000.0, 1900.0), &NO_CONTROL).change, Worse);
+    }
+
+    #[test]
+    fn without_a_control_a_fall_must_exceed_the_scatter() {
+        let before = rates(&[74.0, 85.0, 85.0, 90.0, 100.0]);
+        let change = |now: &[f64]| compare(CostKind::Rate, &before, &rates(now), &NO_CONTROL).change;
+
+        assert_eq!(change(&[44.0, 51.0, 53.0, 55.0, 62.0]), Undecided);
+        assert_eq!(change(&[44.0, 60.0, 61.0, 61.0, 62.0]), Worse);
+        assert_eq!(change(&[0.1, 0.5, 1.0, 2.0, 4.0]), Worse);
+        assert_eq!(change(&[0.0; 5]), Worse);
+    }
+
+    #[test]
+    fn runs_have_settled_if_their_median_is_close_to_the_best() {
+        assert!(has_settled(TIME, &[100.0, 101.0, 120.0, 300.0, 400.0]));
+        assert!(!has_settled(TIME, &[100.0, 101.0, 130.0, 300.0, 400.0]));
     }
 }

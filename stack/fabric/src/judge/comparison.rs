@@ -9,9 +9,11 @@ use super::baseline_notes::baseline_notes;
 use super::change::FabricChange;
 use super::key_comparison::{ComparedTransport, KeyComparison};
 use super::key_figures::KEY_FIGURES;
+use super::matrix::HostMatrix;
+use super::measured::Suspect;
 use super::place::FaultPlace;
 use super::wording::list;
-use crate::bench::{self, FabricReport, FigureComparison, LoadKind, TransportResults};
+use crate::bench::{self, FabricReport, FigureComparison, TransportResults};
 use crate::survey::SetupWarning;
 
 /// The most missing figures of one transport that are named.
@@ -26,6 +28,8 @@ pub struct BaselineComparison {
     pub figures: Vec<KeyComparison>,
     /// What worked in the baseline, was tried again, and no longer works.
     pub dead: Vec<String>,
+    /// With `--strict`, the hosts and links that stand out in this run, whether or not they did in the baseline.
+    pub(super) outliers: Vec<String>,
     /// What should have been compared and was not, with the reason.
     pub(super) not_compared: Vec<String>,
     /// Why the reports cannot be compared at all.
@@ -40,23 +44,45 @@ pub struct BaselineComparison {
     /// The only hosts between which a baseline without a matrix has measured latency and bandwidth, if there are more.
     #[serde(skip)]
     pub(super) only_pair: Option<String>,
-    /// Whether noise must not hide the answer.
-    #[serde(skip)]
-    is_strict: bool,
 }
 
 /// Which of the baseline's measurements this run has made on the same hosts.
 #[derive(Clone, Copy)]
 struct SameHosts {
-    /// Those between the first two nodes.
+    /// Those between two nodes.
     pair: bool,
     /// Those among all nodes.
     all: bool,
 }
 
 impl BaselineComparison {
-    /// Compares two reports. With `is_strict`, a comparison that noise leaves undecided does not pass.
+    /// Compares two reports. With `is_strict`, an outlier fails even if the baseline had it too.
     pub fn new(before: &FabricReport, now: &FabricReport, is_strict: bool) -> Self {
+        let mut comparison = Self::of_key_figures(before, now);
+        if comparison.refused.is_some() {
+            return comparison;
+        }
+        comparison.details = bench::compare(before, now).unwrap_or_default();
+        if is_strict {
+            let matrices = HostMatrix::all(now);
+            comparison.outliers = matrices.iter().flat_map(HostMatrix::findings).collect();
+            let suspicions = Vec::from_iter(matrices.iter().flat_map(HostMatrix::suspicions));
+            if !suspicions.is_empty() {
+                comparison.not_compared.push(String::from("a possible outlier, which --strict would not allow"));
+            }
+            comparison.notes.extend(suspicions);
+        }
+        comparison.verdict = comparison.overall();
+        comparison
+    }
+
+    /// Returns the measurements whose figures have not passed, the gravest first.
+    pub(super) fn suspects(before: &FabricReport, now: &FabricReport) -> Vec<Suspect> {
+        Self::of_key_figures(before, now).figures.into_iter().flat_map(|figure| figure.suspects).collect()
+    }
+
+    /// Compares the key figures, without an overall verdict.
+    fn of_key_figures(before: &FabricReport, now: &FabricReport) -> Self {
         let known = [&before.warnings[..], &before.notes].concat();
         let is_new = |warning: &&SetupWarning| !known.iter().any(|old| old.is_same_problem(warning));
         let new_warnings = now.warnings.iter().chain(&now.notes).filter(is_new);
@@ -64,17 +90,16 @@ impl BaselineComparison {
             verdict: FabricChange::Undecided,
             figures: Vec::new(),
             dead: Vec::new(),
+            outliers: Vec::new(),
             not_compared: Vec::new(),
             refused: None,
             notes: baseline_notes(before, now),
             details: Vec::new(),
             new_warnings: new_warnings.map(ToString::to_string).collect(),
             only_pair: only_pair(before, now),
-            is_strict,
         };
-        match bench::compare(before, now) {
-            Ok(details) => comparison.details = details,
-            Err(why) => return Self { refused: Some(why), ..comparison },
+        if let Err(why) = bench::comparable_cases(before, now) {
+            return Self { refused: Some(why), ..comparison };
         }
 
         let hosts = comparison.compare_hosts(before, now);
@@ -103,10 +128,7 @@ impl BaselineComparison {
             ));
         }
 
-        comparison
-            .figures
-            .sort_by_key(|figure| (figure.verdict, figure.place.is_none(), !figure.leans_worse));
-        comparison.verdict = comparison.overall();
+        comparison.figures.sort_by_key(|figure| (figure.verdict, figure.place.is_none()));
         comparison
     }
 
@@ -134,7 +156,12 @@ impl BaselineComparison {
         self.notes.extend(
             added.iter().map(|host| format!("Host {host} is not in the baseline, so it is not judged.")),
         );
-        SameHosts { pair: old.get(..2) == new.get(..2), all: has_same_count && missing.is_empty() }
+        let [old_pair, pair] =
+            [(before, &old), (now, &new)].map(|(report, names)| match &report.typical_pair {
+                Some(hosts) => Some(hosts.each_ref().map(String::as_str)),
+                None => names.first_chunk().copied(),
+            });
+        SameHosts { pair: old_pair == pair, all: has_same_count && missing.is_empty() }
     }
 
     fn leave_out(&mut self, tested: &TransportResults, why: &str) {
@@ -184,7 +211,7 @@ impl BaselineComparison {
         for key in KEY_FIGURES {
             let has_figure = |case| (key.is_measured_by)(case) && key.value(case, &before.settings).is_some();
             for case in old.cases.iter().filter(|case| has_figure(case)) {
-                let has_same_hosts = if is_of_all_nodes(case.load) { hosts.all } else { hosts.pair };
+                let has_same_hosts = if case.load.is_of_all_nodes() { hosts.all } else { hosts.pair };
                 add(compared.case(key, case).filter(|_| has_same_hosts), key.title(case));
             }
         }
@@ -218,23 +245,15 @@ impl BaselineComparison {
                 missing.push(format!("the pair of {one} and {other}"));
                 continue;
             };
-            tried.push((new, new.is_dead()));
-            if new.failure.is_some() && !new.is_dead() {
-                missing.push(format!(
-                    "the later runs between {one} and {other}, whose link failed during the run"
-                ));
-            }
+            tried.push((new, new.failure.is_some()));
             if !new.runs.is_empty() {
                 measured.push((old, new));
             }
         }
 
-        if let Some(place) = FaultPlace::find(&tried) {
-            self.dead.push(format!(
-                "{}: nothing gets through {}",
-                compared.old.full_title(),
-                place.describe()
-            ));
+        if let Some(place) = FaultPlace::find(tried) {
+            let problem = HostMatrix::failure_words(compared.new);
+            self.dead.push(format!("{}: {problem} {}", compared.old.full_title(), place.describe()));
         }
         self.figures.extend(compared.matrix(&measured));
         missing
@@ -242,16 +261,13 @@ impl BaselineComparison {
 
     /// No gain makes up for a figure that is worse, or that may be.
     fn overall(&self) -> FabricChange {
-        if !self.dead.is_empty() {
+        if !(self.dead.is_empty() && self.outliers.is_empty()) {
             return FabricChange::Worse;
         }
-        let Some(gravest) = self.figures.first() else { return FabricChange::Undecided };
-        let has_gain = self.count(FabricChange::Better) > 0;
-        match gravest.verdict {
-            FabricChange::Worse => FabricChange::Worse,
-            _ if !self.not_compared.is_empty() => FabricChange::Undecided,
-            FabricChange::Undecided if has_gain && !gravest.leans_worse => FabricChange::Better,
-            verdict => verdict,
+        match self.figures.first().map(|gravest| gravest.verdict) {
+            Some(FabricChange::Worse) => FabricChange::Worse,
+            Some(verdict) if self.not_compared.is_empty() => verdict,
+            _ => FabricChange::Undecided,
         }
     }
 
@@ -260,13 +276,15 @@ impl BaselineComparison {
         !self.figures.is_empty() && self.not_compared.is_empty()
     }
 
-    /// Returns whether it is undecided in a way that must not pass.
-    pub fn lacks_answer(&self) -> bool {
-        self.verdict == FabricChange::Undecided && (self.is_strict || !self.is_complete())
-    }
-
     fn count(&self, verdict: FabricChange) -> usize {
         self.figures.iter().filter(|figure| figure.verdict == verdict).count()
+    }
+
+    fn busy_hosts(&self) -> Vec<&str> {
+        let mut hosts = Vec::from_iter(self.figures.iter().flat_map(|it| &it.busy_hosts).map(String::as_str));
+        hosts.sort_unstable();
+        hosts.dedup();
+        hosts
     }
 
     /// Returns the verdict in one sentence.
@@ -278,13 +296,20 @@ impl BaselineComparison {
             FabricChange::Worse if !self.dead.is_empty() => {
                 String::from("WORSE than the baseline: a link that worked in the baseline no longer works.")
             }
+            FabricChange::Worse if self.count(FabricChange::Worse) == 0 => {
+                String::from("WORSE than --strict allows: a host or a link is an outlier.")
+            }
             FabricChange::Worse => format!("WORSE than the baseline, in {share}."),
             FabricChange::Better => format!("BETTER than the baseline, in {share}{scope}."),
             FabricChange::Same => format!("THE SAME as the baseline, in {share}{scope}."),
             FabricChange::Undecided if self.is_complete() => {
+                let why = match &self.busy_hosts()[..] {
+                    [] => String::from("the runs do not show"),
+                    [host] => format!("{host} was too busy to tell"),
+                    hosts => format!("{} were too busy to tell", list(hosts)),
+                };
                 format!(
-                    "UNDECIDED: nothing is clearly worse than the baseline, \
-                    but {share} are too noisy to judge."
+                    "UNDECIDED: {share} fell short of the baseline, but {why} whether the fabric is at fault."
                 )
             }
             FabricChange::Undecided if self.figures.is_empty() => {
@@ -308,30 +333,28 @@ impl BaselineComparison {
             lines
                 .extend(self.new_warnings.iter().map(|warning| format!("New since the baseline: {warning}")));
         }
+        lines.extend(self.outliers.iter().cloned());
         let left_out = self.refused.iter().chain(&self.not_compared);
         lines.extend(left_out.map(|why| format!("Not compared: {why}.")));
         if self.verdict != FabricChange::Same {
             lines.extend(self.decisive().map(KeyComparison::sentence));
         }
         if self.verdict == FabricChange::Undecided && self.is_complete() {
-            lines.push(String::from(
-                "To get a clear result, repeat both measurements on idle machines, or with \
-                 higher values of --repeat, --seconds and --iterations.",
-            ));
+            lines.push(String::from(if self.busy_hosts().is_empty() {
+                "To get a clear result, measure again with --baseline, on idle hosts if you can."
+            } else {
+                "To get a clear result, measure again on idle hosts. Loopback must be twice as fast as the link."
+            }));
         }
         lines
     }
-}
-
-fn is_of_all_nodes(load: LoadKind) -> bool {
-    matches!(load, LoadKind::Ring | LoadKind::Locks | LoadKind::Replay | LoadKind::Cpgbench)
 }
 
 /// Names the first two hosts, if a baseline without a matrix has measured only between them although there are more.
 fn only_pair(before: &FabricReport, now: &FabricReport) -> Option<String> {
     let has_matrix = before.transports.iter().any(|row| !row.pairs.is_empty());
     let has_pair_case =
-        before.transports.iter().flat_map(|row| &row.cases).any(|case| !is_of_all_nodes(case.load));
+        before.transports.iter().flat_map(|row| &row.cases).any(|case| !case.load.is_of_all_nodes());
     let is_between_hosts = before.clock_error_us > 0.0;
     if has_matrix || !has_pair_case || !is_between_hosts || before.settings.nodes.max(now.settings.nodes) <= 2
     {

@@ -2,17 +2,16 @@
 
 use serde::Serialize;
 
-use super::change::{self, Disturbance, FabricChange, MOSTLY_WAITING, SHARED_TOLERANCE, TOLERANCE};
+use super::change::{CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, Judgement, TOLERANCE};
 use super::evidence;
 use super::key_figures::{KeyFigure, KeyKind, losses};
-use super::{busy_warning, format_number, same_case};
-use crate::bench::{DetectionTimes, FabricReport, LoadKind, MeasuredCase, SafeTimeout, TransportResults};
-use crate::transport::TransportKind;
-
-/// A message of this size fits into one segment.
-const SEGMENT_BYTES: usize = 1400;
-/// What the wait for shared processors can add to the detection of a failure, in milliseconds.
-const DETECTION_SCHEDULING_MS: f64 = 100.0;
+use super::loss::LossCount;
+use super::measured::{MeasuredTransport, Suspect, is_overworked, time_costs};
+use super::wording::list;
+use super::{format_number, same_case};
+use crate::bench::{
+    DetectionTimes, FabricReport, MeasuredCase, Repeatable, SafeTimeout, TransportResults, median,
+};
 
 /// The comparison of one key figure of one transport.
 #[derive(Serialize)]
@@ -36,11 +35,13 @@ pub struct KeyComparison {
     pub runs: Vec<f64>,
     /// The hosts at which a figure of the matrix is worse.
     pub(super) hosts: Vec<String>,
-    /// The same in words.
+    /// The hosts that were too slow over loopback to tell whether the link is at fault.
+    pub(super) busy_hosts: Vec<String>,
+    /// Where a figure of the matrix is worse, in words.
     #[serde(skip)]
     pub(super) place: Option<String>,
     #[serde(skip)]
-    pub(super) leans_worse: bool,
+    pub(super) suspects: Vec<Suspect>,
 }
 
 /// A transport in the baseline and in this run.
@@ -52,121 +53,140 @@ pub(super) struct ComparedTransport<'a> {
     pub(super) new: &'a TransportResults,
 }
 
-impl ComparedTransport<'_> {
-    /// An emulated network runs on the processors too.
-    pub(super) fn shares_processors(self) -> bool {
-        let shares = |report: &FabricReport, tested| {
-            report.emulated(tested).is_some() || busy_warning(report).is_some()
-        };
-        shares(self.before, self.old) || shares(self.now, self.new)
+impl<'a> ComparedTransport<'a> {
+    pub(super) fn measured(self) -> MeasuredTransport<'a> {
+        MeasuredTransport { report: self.now, row: self.new }
     }
 
     /// Compares a figure of a case of the baseline. Returns `None` if this run lacks it.
     pub(super) fn case(self, key: &KeyFigure, old_case: &MeasuredCase) -> Option<KeyComparison> {
         let (old_settings, settings) = (&self.before.settings, &self.now.settings);
         let case = same_case(self.new, old_case)?;
-        let (baseline, now) = (key.value(old_case, old_settings)?, key.value(case, settings)?);
-        let (baseline_runs, runs) = (key.runs(old_case, old_settings), key.runs(case, settings));
-
-        let is_shared = self.shares_processors();
-        let disturbance = match key.kind {
-            _ if !is_shared => Disturbance::Quiet,
-            KeyKind::Time { scheduling_us } => Disturbance::Delay(scheduling_us),
-            _ if waits_for_link(old_case) && waits_for_link(case) => Disturbance::Delay(0.0),
-            _ => Disturbance::Bottleneck,
-        };
-        let verdict = if let KeyKind::Loss { signs } = key.kind {
-            let spurious = if is_shared { spurious_share(self.new.kind, case.load, case.bytes) } else { 0.0 };
-            change::of_losses(
-                &losses(signs, old_case, old_settings),
-                &losses(signs, case, settings),
-                spurious,
-            )
-        } else {
-            let [old_costs, costs] =
-                [&baseline_runs, &runs].map(|runs| runs.iter().map(|run| key.cost(*run)).collect());
-            change::of_costs(old_costs, costs, disturbance)
+        let judgement = match key.kind {
+            KeyKind::Loss { signs } => self.judge_losses(signs, old_case, case),
+            _ => self.judge_costs(key, old_case, case)?,
         };
 
         Some(KeyComparison {
-            baseline_runs,
-            runs,
-            leans_worse: key.cost(now) > key.cost(baseline),
-            ..self.figure(verdict, key.name, key.title(case), key.unit, [baseline, now])
+            baseline: key.value(old_case, old_settings)?,
+            now: key.value(case, settings)?,
+            baseline_runs: key.runs(old_case, old_settings),
+            runs: key.runs(case, settings),
+            ..self.figure(judgement, Repeatable::Case(case.key())).named(key.name, key.title(case), key.unit)
         })
+    }
+
+    fn judge_costs(self, key: &KeyFigure, old_case: &MeasuredCase, case: &MeasuredCase) -> Option<Judgement> {
+        let (measured, settings) = (self.measured(), &self.now.settings);
+        let (before, now) = (key.costs(old_case, &self.before.settings), key.costs(case, settings));
+        let target = CostTarget::of_baseline(key.cost_kind(measured), &before)?;
+
+        let what = Repeatable::Case(case.key());
+        let evidence = match key.kind {
+            KeyKind::Time { distribution, .. } => {
+                measured.evidence(&what, false, |control| time_costs(control, distribution))
+            }
+            _ => measured.evidence(&what, !(waits_for_link(old_case) && waits_for_link(case)), |control| {
+                Some([key.cost(key.value(control, settings)?); 2])
+            }),
+        };
+        Some(target.compare(&before, &now, &evidence))
+    }
+
+    /// A node that waits too long for a processor makes its peers send again. That happens over loopback as well.
+    fn judge_losses(self, signs: &[&str], old_case: &MeasuredCase, case: &MeasuredCase) -> Judgement {
+        let (measured, settings) = (self.measured(), &self.now.settings);
+        let now = losses(signs, case, settings);
+        let judgement = measured.judge_losses(
+            case.load,
+            case.bytes,
+            &losses(signs, old_case, &self.before.settings),
+            &now,
+        );
+
+        let mut busy_hosts = Vec::new();
+        for control in measured.controls(&Repeatable::Case(case.key())).unwrap_or_default() {
+            let share = LossCount::total(&losses(signs, &control.case, settings)).share();
+            if share * HEADROOM > LossCount::total(&now).share() {
+                busy_hosts.push(control.host.clone());
+            }
+        }
+        if judgement.passes() || busy_hosts.is_empty() {
+            return judgement;
+        }
+        Judgement { busy_hosts, ..Judgement::plain(FabricChange::Undecided) }
     }
 
     /// Compares the time until a failed node is out. Returns `None` if this run lacks it for the same token timeout.
     pub(super) fn detection(self, old: &DetectionTimes) -> Option<KeyComparison> {
         let new = self.new.detection.iter().find(|new| new.how == old.how && new.token_ms == old.token_ms)?;
-        let disturbance = if self.shares_processors() {
-            Disturbance::Delay(DETECTION_SCHEDULING_MS)
-        } else {
-            Disturbance::Quiet
-        };
-        let verdict = change::of_costs(old.runs_ms.clone(), new.runs_ms.clone(), disturbance);
+        let [before, now] =
+            [old, new].map(|times| FigureRuns { costs: times.runs_ms.clone(), fastest: Vec::new() });
+        let what = Repeatable::Detection(old.how);
+        let evidence = self
+            .measured()
+            .evidence(&what, false, |control| Some(time_costs(control, "latency")?.map(|us| us / 1e3)));
+        let target = CostTarget::of_baseline(CostKind::Time { resolution: 0.0 }, &before)?;
 
         let title = format!("detection (node {})", old.how.name());
-        Some(KeyComparison {
-            baseline_runs: old.runs_ms.clone(),
-            runs: new.runs_ms.clone(),
-            ..self.figure(verdict, "detection_ms", title, "ms", [old.median_ms()?, new.median_ms()?])
-        })
+        let figure = self.figure(target.compare(&before, &now, &evidence), what);
+        figure.named("detection_ms", title, "ms").with_runs(before.costs, now.costs)
     }
 
     /// Compares the lowest token timeouts that held. A difference below corosync's minimum does not count.
+    ///
+    /// The result is the longest stall in many runs, which no short control can vouch for. So only idle hosts can fail.
     pub(super) fn timeout(self, old: &SafeTimeout) -> Option<KeyComparison> {
         let new = self.new.timeout.as_ref()?;
         let usable = |milliseconds: f64| milliseconds.max(evidence::corosync_minimum_ms());
-        let factor = if self.shares_processors() { SHARED_TOLERANCE } else { TOLERANCE };
-        let exceeds =
-            |one, other| usable(evidence::noise(one).low) > usable(evidence::noise(other).high) * factor;
-        let ratio = usable(new.milliseconds) / usable(old.milliseconds);
+        let limit = |search| usable(evidence::noise(search).high) * TOLERANCE;
+        let exceeds = |one, other| usable(evidence::noise(one).low) > limit(other);
 
-        let verdict = if exceeds(new, old) {
-            FabricChange::Worse
-        } else if exceeds(old, new) {
+        let change = if exceeds(old, new) {
             FabricChange::Better
-        } else if ratio.max(ratio.recip()) <= TOLERANCE {
+        } else if usable(new.milliseconds) <= limit(old) {
             FabricChange::Same
+        } else if exceeds(new, old) && !self.measured().shares_processors() {
+            FabricChange::Worse
         } else {
             FabricChange::Undecided
         };
-        let title = String::from("lowest token timeout");
-        Some(KeyComparison {
-            baseline_runs: vec![old.milliseconds],
-            runs: vec![new.milliseconds],
-            ..self.figure(verdict, "token_timeout_ms", title, "ms", [old.milliseconds, new.milliseconds])
-        })
+        self.figure(Judgement::plain(change), Repeatable::TimeoutSearch)
+            .named("token_timeout_ms", String::from("lowest token timeout"), "ms")
+            .with_runs(vec![old.milliseconds], vec![new.milliseconds])
     }
 
-    /// Returns the comparison of a figure of which less is better, without its runs.
-    pub(super) fn figure(
-        self,
-        verdict: FabricChange,
-        figure: &'static str,
-        title: String,
-        unit: &'static str,
-        [baseline, now]: [f64; 2],
-    ) -> KeyComparison {
+    /// Returns a comparison that still lacks its name and its values. `what` is the measurement behind it.
+    pub(super) fn figure(self, judgement: Judgement, what: Repeatable) -> KeyComparison {
         KeyComparison {
-            verdict,
+            verdict: judgement.change,
             transport: self.new.full_title(),
-            figure,
-            title,
-            unit,
-            baseline,
-            now,
+            figure: "",
+            title: String::new(),
+            unit: "",
+            baseline: 0.0,
+            now: 0.0,
             baseline_runs: Vec::new(),
             runs: Vec::new(),
             hosts: Vec::new(),
             place: None,
-            leans_worse: now > baseline,
+            suspects: Vec::from_iter(self.measured().suspect(what, &judgement)),
+            busy_hosts: judgement.busy_hosts,
         }
     }
 }
 
 impl KeyComparison {
+    pub(super) fn named(self, figure: &'static str, title: String, unit: &'static str) -> Self {
+        Self { figure, title, unit, ..self }
+    }
+
+    /// Adds the runs and their medians. Returns `None` if one side has no run.
+    pub(super) fn with_runs(self, baseline_runs: Vec<f64>, runs: Vec<f64>) -> Option<Self> {
+        let (baseline, now) = (median(baseline_runs.clone())?, median(runs.clone())?);
+        Some(Self { baseline, now, baseline_runs, runs, ..self })
+    }
+
     /// Returns the value of the baseline and that of this run, with their units.
     pub fn values(&self) -> [String; 2] {
         [self.baseline, self.now].map(|value| format!("{} {}", format_number(value), self.unit))
@@ -175,29 +195,20 @@ impl KeyComparison {
     /// Says how the figure has changed, and where.
     pub fn sentence(&self) -> String {
         let [baseline, now] = self.values();
-        let place = self.place.as_ref().map_or_else(String::new, |place| format!(" It is worse {place}."));
-        format!("{}: {} was {baseline}, and is now {now}.{place}", self.transport, self.title)
+        let more = match &self.place {
+            Some(place) => format!(" It is worse {place}."),
+            None if self.busy_hosts.is_empty() => String::new(),
+            None => format!(" Loopback on {} was slow too.", list(&self.busy_hosts)),
+        };
+        format!("{}: {} was {baseline}, and is now {now}.{more}", self.transport, self.title)
     }
 }
 
-/// Returns the share of messages that may be sent again on shared processors without any loss.
-///
-/// With several segments in flight, TCP repeats the last one whenever the receiver is late (a tail loss probe).
-/// Its counter also includes other connections.
-pub(super) fn spurious_share(kind: TransportKind, load: LoadKind, bytes: usize) -> f64 {
-    match (kind, load) {
-        (TransportKind::Tcp, LoadKind::PingPong) if bytes <= SEGMENT_BYTES => 0.005,
-        (TransportKind::Tcp, LoadKind::PingPong) => 0.05,
-        (TransportKind::Tcp, _) => 1.0,
-        _ => 0.0,
-    }
-}
-
-/// Returns whether the receivers had time to spare, so that the rate is that of the link.
+/// Returns whether the receivers had time to spare.
 fn waits_for_link(case: &MeasuredCase) -> bool {
     // RDMA write and read take no processor at the other end.
     let cpu_us = ["answers_cpu_us", "cpu_us", "asks_cpu_us"].iter().find_map(|name| case.median(name));
     cpu_us
         .zip(case.median("messages_per_s"))
-        .is_some_and(|(cpu_us, rate)| cpu_us * rate / 1e6 < MOSTLY_WAITING)
+        .is_some_and(|(cpu_us, rate)| !is_overworked(cpu_us * rate / 1e6))
 }

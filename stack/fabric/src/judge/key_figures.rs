@@ -3,9 +3,12 @@
 
 use crate::bench::{BenchSettings, CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED, median};
 
-use super::change::{LATENCY_SCHEDULING_US, LossCount};
+use super::change::{CostKind, FigureRuns};
 use super::describe_load;
+use super::loss::LossCount;
+use super::measured::MeasuredTransport;
 use super::replay::is_replayed;
+use TimeStatistic::{Delay, Tail, Turn};
 
 /// A figure of some cases. A baseline is compared in all of them, and a summary shows one.
 pub struct KeyFigure {
@@ -17,17 +20,17 @@ pub struct KeyFigure {
     /// What it measures.
     pub kind: KeyKind,
     pub(super) is_measured_by: fn(&MeasuredCase) -> bool,
-    /// For a 99th percentile, the name of its distribution. It counts only in runs with enough messages.
-    tail_of: Option<&'static str>,
 }
 
 /// What a key figure measures, which decides how it is compared.
 #[derive(Clone, Copy, PartialEq)]
 pub enum KeyKind {
-    /// A time, with what the wait for a shared processor can add to it.
+    /// A time.
     Time {
-        /// That addition, in microseconds.
-        scheduling_us: f64,
+        /// The name of the quantiles that it comes from.
+        distribution: &'static str,
+        /// What it says about them.
+        statistic: TimeStatistic,
     },
     /// A rate, with the unit of a million divided by it.
     Rate {
@@ -41,10 +44,19 @@ pub enum KeyKind {
     },
 }
 
+/// What a key figure says about the times of the messages in a run.
+#[derive(Clone, Copy, PartialEq)]
+pub enum TimeStatistic {
+    /// The median of messages that wait for each other. No queue builds up, so the fastest one shows the link as well.
+    Turn,
+    /// The median or the mean of messages that are sent on a timer, and may queue.
+    Delay,
+    /// Their 99th percentile. It counts only in runs with enough messages.
+    Tail,
+}
+
 /// With fewer messages in a run, the 99th percentile is only the slowest one.
 const TAIL_MESSAGES_MIN: u64 = 100;
-/// What the wait for a shared processor can add to the delay of a message that is sent on a timer, in microseconds.
-const TIMER_SCHEDULING_US: f64 = 5000.0;
 
 /// A reliable transport shows a loss only by sending something again.
 const ALL_SIGNS: &[&str] =
@@ -54,31 +66,31 @@ const REPLAY_SIGNS: &[&str] = &["lost", "retransmits", "token_retransmits", "tok
 
 /// All key figures, in the order in which they are shown.
 pub const KEY_FIGURES: &[KeyFigure] = &[
-    time("latency_p50_us", "latency p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::PingPong),
+    time("latency_p50_us", "latency p50", "latency", Turn, |case| case.load == LoadKind::PingPong),
     bandwidth(|case| case.load == LoadKind::Stream && case.offer.is_none()),
     loss(|case| case.load == LoadKind::PingPong),
-    time("latency_p50_us", "latency p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::WriteLatency),
-    time("read_p50_us", "round trip p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::ReadLatency),
+    time("latency_p50_us", "latency p50", "latency", Turn, |case| case.load == LoadKind::WriteLatency),
+    time("read_p50_us", "round trip p50", "read", Turn, |case| case.load == LoadKind::ReadLatency),
     bandwidth(|case| case.load == LoadKind::Stream && case.offer.is_some()),
     bandwidth(|case| case.load == LoadKind::WriteStream),
     bandwidth(|case| case.load == LoadKind::ReadStream),
-    time("rotation_p50_us", "token rotation p50", 200.0, is_calm_ring),
+    time("rotation_p50_us", "token rotation p50", "rotation", Turn, is_calm_ring),
     // The token of a calm ring is mostly alone, so only the messages show what a slow link does to them.
-    time("rtt_avg_us", "ordered round trip", TIMER_SCHEDULING_US, is_calm_ring),
-    tail("rtt_p99_us", "ordered round trip p99", "rtt", |case| {
+    time("rtt_avg_us", "ordered round trip", "rtt", Delay, is_calm_ring),
+    time("rtt_p99_us", "ordered round trip p99", "rtt", Tail, |case| {
         case.load == LoadKind::Ring && is_replayed(case)
     }),
     rate("messages_per_s", "ordered rate", "msg/s", "us/message", |case| {
         case.load == LoadKind::Ring && is_flood(case)
     }),
     loss(|case| case.load == LoadKind::Ring && !is_replayed(case)),
-    time("lock_p50_us", "wait for a lock p50", 200.0, is_free_lock),
+    time("lock_p50_us", "wait for a lock p50", "lock", Turn, is_free_lock),
     loss(is_free_lock),
     rate("locks_per_s", "rate of locks", "locks/s", "us/lock", |case| {
         case.offer.as_deref() == Some(CONTENDED)
     }),
-    time("transfer_p50_us", "delay p50", TIMER_SCHEDULING_US, |case| case.load == LoadKind::Replay),
-    tail("transfer_p99_us", "delay p99", "transfer", |case| case.load == LoadKind::Replay),
+    time("transfer_p50_us", "delay p50", "transfer", Delay, |case| case.load == LoadKind::Replay),
+    time("transfer_p99_us", "delay p99", "transfer", Tail, |case| case.load == LoadKind::Replay),
     KeyFigure { kind: KeyKind::Loss { signs: REPLAY_SIGNS }, ..loss(is_replayed) },
     KeyFigure {
         name: "resent_percent",
@@ -91,26 +103,11 @@ pub const KEY_FIGURES: &[KeyFigure] = &[
 const fn time(
     name: &'static str,
     label: &'static str,
-    scheduling_us: f64,
-    is_measured_by: fn(&MeasuredCase) -> bool,
-) -> KeyFigure {
-    KeyFigure {
-        name,
-        label,
-        unit: "us",
-        kind: KeyKind::Time { scheduling_us },
-        is_measured_by,
-        tail_of: None,
-    }
-}
-
-const fn tail(
-    name: &'static str,
-    label: &'static str,
     distribution: &'static str,
+    statistic: TimeStatistic,
     is_measured_by: fn(&MeasuredCase) -> bool,
 ) -> KeyFigure {
-    KeyFigure { tail_of: Some(distribution), ..time(name, label, TIMER_SCHEDULING_US, is_measured_by) }
+    KeyFigure { name, label, unit: "us", kind: KeyKind::Time { distribution, statistic }, is_measured_by }
 }
 
 const fn rate(
@@ -120,7 +117,7 @@ const fn rate(
     inverse_unit: &'static str,
     is_measured_by: fn(&MeasuredCase) -> bool,
 ) -> KeyFigure {
-    KeyFigure { name, label, unit, kind: KeyKind::Rate { inverse_unit }, is_measured_by, tail_of: None }
+    KeyFigure { name, label, unit, kind: KeyKind::Rate { inverse_unit }, is_measured_by }
 }
 
 const fn bandwidth(is_measured_by: fn(&MeasuredCase) -> bool) -> KeyFigure {
@@ -135,7 +132,6 @@ const fn loss(is_measured_by: fn(&MeasuredCase) -> bool) -> KeyFigure {
         unit: "%",
         kind: KeyKind::Loss { signs: ALL_SIGNS },
         is_measured_by,
-        tail_of: None,
     }
 }
 
@@ -173,8 +169,27 @@ impl KeyFigure {
             KeyKind::Loss { signs } => {
                 losses(signs, case, settings).iter().map(|run| 100.0 * run.share()).collect()
             }
-            _ => self.tail_of.map_or_else(|| case.values(self.name), |name| tails(case, name)),
+            KeyKind::Time { distribution, statistic: Tail } => tails(case, distribution),
+            _ => case.values(self.name),
         }
+    }
+
+    /// Returns the runs of a time or a rate, converted so that less is better.
+    pub(super) fn costs(&self, case: &MeasuredCase, settings: &BenchSettings) -> FigureRuns {
+        let fastest = match self.kind {
+            KeyKind::Time { distribution, statistic: Turn } => {
+                case.runs.iter().filter_map(|run| Some(run.quantiles.get(distribution)?.min)).collect()
+            }
+            _ => Vec::new(),
+        };
+        FigureRuns {
+            costs: self.runs(case, settings).into_iter().map(|run| self.cost(run)).collect(),
+            fastest,
+        }
+    }
+
+    pub(super) fn cost_kind(&self, measured: MeasuredTransport<'_>) -> CostKind {
+        if matches!(self.kind, KeyKind::Rate { .. }) { CostKind::Rate } else { measured.time_kind() }
     }
 
     /// Returns the median of the runs. Losses are rare, so those of all runs are added.

@@ -1,16 +1,19 @@
 //! Lays out the pairs of a transport as a matrix, and finds the hosts and the links that stand out.
 
-use super::change::{self, FabricChange, LATENCY_SCHEDULING_US, LossCount};
-use super::key_comparison::spurious_share;
-use super::place::FaultPlace;
-use super::{busy_warning, format_number};
-use crate::bench::{FabricReport, HostPair, LoadKind, PARTNERS_MAX, TransportResults, median};
+use std::collections::BTreeSet;
+
+use super::change::{CostKind, CostTarget, FabricChange, Judgement};
+use super::format_number;
+use super::loss::LossCount;
+use super::measured::{MeasuredTransport, Suspect, pair_losses, pair_runs};
+use super::place::{FaultPlace, SHARED_UPLINK};
+use super::wording::list;
+use crate::bench::{
+    FabricReport, HostPair, LoadKind, PARTNERS_MAX, PairProbe, Repeatable, TransportResults, median,
+};
 
 /// A pair stands out if even its best run is worse than a good pair by this factor.
 const STANDS_OUT: f64 = 1.5;
-/// The factor on shared processors, as long as a pair has so few runs that all of them may have been disturbed.
-const STANDS_OUT_EARLY: f64 = 3.0;
-const EARLY_RUNS_MAX: usize = 2;
 
 /// The results of one transport between the pairs of hosts.
 pub struct HostMatrix<'a> {
@@ -20,11 +23,44 @@ pub struct HostMatrix<'a> {
     pub hosts: &'a [String],
     /// Whether the figures say nothing about hardware.
     pub is_emulated: bool,
-    /// Whether the nodes have had to wait for processors.
-    is_shared: bool,
+    measured: MeasuredTransport<'a>,
     /// The latency of a good pair in microseconds, and its bandwidth in Gbit/s.
     usual_latency: f64,
     usual_bandwidth: f64,
+    /// The latency of its fastest messages.
+    usual_fastest: f64,
+    flaws: Vec<PairFlaw<'a>>,
+}
+
+/// A way in which a pair can stand out.
+#[derive(Clone, Copy, PartialEq)]
+enum FlawKind {
+    Slow,
+    /// It is slow only while other pairs send.
+    Crowded,
+    Late,
+    Lossy,
+    LosesFullFrames,
+}
+
+impl FlawKind {
+    const ALL: [Self; 5] = [Self::Slow, Self::Crowded, Self::Late, Self::Lossy, Self::LosesFullFrames];
+}
+
+/// A figure of a pair that is much worse than that of a good pair.
+struct PairFlaw<'a> {
+    pair: &'a HostPair,
+    kind: FlawKind,
+    probe: PairProbe,
+    /// The figure, in the unit in which it is shown.
+    value: f64,
+    judgement: Judgement,
+}
+
+impl PairFlaw<'_> {
+    fn is_confirmed(&self) -> bool {
+        self.judgement.change == FabricChange::Worse
+    }
 }
 
 /// What one host has achieved when it sent to another one.
@@ -60,17 +96,111 @@ impl<'a> HostMatrix<'a> {
 
     fn new(report: &'a FabricReport, transport: &'a TransportResults) -> Self {
         let latencies = transport.pairs.iter().filter_map(|pair| median(pair.latencies()));
+        let fastest =
+            transport.pairs.iter().filter_map(|pair| median(pair_runs(pair, PairProbe::Ping).fastest));
         let streams =
             transport.pairs.iter().flat_map(|pair| pair.hosts.iter().map(|host| pair.bandwidths(host)));
-        let is_emulated = report.emulated(transport).is_some();
-        Self {
+        let mut matrix = Self {
             transport,
             hosts: &report.hosts,
-            is_emulated,
-            is_shared: is_emulated || busy_warning(report).is_some(),
+            is_emulated: report.emulated(transport).is_some(),
+            measured: MeasuredTransport { report, row: transport },
             usual_latency: good_cost(latencies.collect()),
             usual_bandwidth: good_cost(streams.filter_map(median).map(f64::recip).collect()).recip(),
+            usual_fastest: good_cost(fastest.collect()),
+            flaws: Vec::new(),
+        };
+        let working = transport.pairs.iter().filter(|pair| pair.failure.is_none());
+        matrix.flaws = working.flat_map(|pair| matrix.flaws_of(pair)).collect();
+
+        // One pair has nobody to share a link with.
+        let mut crowded =
+            matrix.flaws.iter().filter(|flaw| flaw.kind == FlawKind::Crowded).map(|flaw| flaw.pair);
+        if crowded.next().is_some_and(|first| crowded.all(|pair| pair.hosts == first.hosts)) {
+            matrix.flaws.retain(|flaw| flaw.kind != FlawKind::Crowded);
         }
+        matrix
+    }
+
+    fn flaws_of(&self, pair: &'a HostPair) -> Vec<PairFlaw<'a>> {
+        let measured = self.measured;
+        let mut flaws = Vec::new();
+        let mut add = |kind, probe, value: Option<f64>, judgement: Judgement| {
+            if let Some(value) = value.filter(|_| !judgement.passes()) {
+                flaws.push(PairFlaw { pair, kind, probe, value, judgement });
+            }
+        };
+        let judge = |probe, target: CostTarget| {
+            target.judge(&pair_runs(pair, probe), &measured.pair_evidence(pair, probe, target))
+        };
+
+        let usual = self.usual_bandwidth.recip();
+        let target = CostTarget { kind: CostKind::Rate, usual, fastest: None, tolerance: STANDS_OUT };
+        for sender in [0, 1] {
+            let probe = PairProbe::Stream(sender);
+            add(FlawKind::Slow, probe, median(pair.bandwidths(&pair.hosts[sender])), judge(probe, target));
+            if let Some(judgement) = measured.judge_crowding(pair, sender, target) {
+                let in_rounds = pair.runs.iter().map(|run| run.gigabits_per_s[sender]);
+                add(FlawKind::Crowded, probe, median(in_rounds.collect()), judgement);
+            }
+        }
+
+        let fastest = Some(self.usual_fastest);
+        let target = CostTarget { kind: measured.time_kind(), usual: self.usual_latency, fastest, ..target };
+        add(FlawKind::Late, PairProbe::Ping, median(pair.latencies()), judge(PairProbe::Ping, target));
+
+        for (kind, probe) in
+            [(FlawKind::Lossy, PairProbe::Ping), (FlawKind::LosesFullFrames, PairProbe::FullFrames)]
+        {
+            // The losses are compared with those of a link that has carried as many messages and lost none.
+            let runs = pair_losses(pair, probe);
+            let sound = Vec::from_iter(runs.iter().map(|run| LossCount { lost: 0.0, ..*run }));
+            let percent = (!runs.is_empty()).then(|| 100.0 * LossCount::total(&runs).share());
+            add(kind, probe, percent, measured.judge_losses(LoadKind::PingPong, 0, &sound, &runs));
+        }
+        flaws
+    }
+
+    /// Returns the measurements that would confirm or clear the pairs that stand out.
+    pub(super) fn into_suspects(self) -> Vec<Suspect> {
+        let suspect = |flaw: &PairFlaw<'_>| {
+            let hosts = flaw.pair.hosts.clone();
+            let is_crowded = flaw.kind == FlawKind::Crowded;
+            let what =
+                if is_crowded { Repeatable::Round(hosts) } else { Repeatable::Alone(hosts, flaw.probe) };
+            self.measured.suspect(what, &flaw.judgement)
+        };
+        self.flaws.iter().filter_map(suspect).collect()
+    }
+
+    /// Returns the number of the flaws and failures of a pair. A shared uplink is no flaw of the pairs behind it.
+    fn flaw_count(&self, [one, other]: [&str; 2]) -> usize {
+        let flaws = self.flaws.iter().filter(|flaw| flaw.kind != FlawKind::Crowded).map(|flaw| flaw.pair);
+        let failures = self.transport.pairs.iter().filter(|pair| pair.failure.is_some());
+        flaws.chain(failures).filter(|pair| pair.is_between(one, other)).count()
+    }
+
+    /// Returns the first of the pairs that stand out least, over all transports.
+    pub(super) fn typical_pair(report: &'a FabricReport) -> Option<[String; 2]> {
+        let matrices = Self::all(report);
+        let rank = |pair: &&HostPair| {
+            let hosts = pair.hosts.each_ref().map(String::as_str);
+            let flaws: usize = matrices.iter().map(|matrix| matrix.flaw_count(hosts)).sum();
+            (flaws, hosts.map(|host| report.hosts.iter().position(|name| name == host)))
+        };
+        report.transports.iter().flat_map(|row| &row.pairs).min_by_key(rank).map(|pair| pair.hosts.clone())
+    }
+
+    /// Returns whether the parts for two hosts have used a pair that is slower than the others.
+    pub(super) fn is_pair_atypical(report: &'a FabricReport) -> bool {
+        let Some([one, other]) = report.pair_hosts() else { return false };
+        let matrices = Self::all(report);
+        let mut flaws = matrices.iter().flat_map(|matrix| &matrix.flaws);
+        flaws.any(|flaw| {
+            matches!(flaw.kind, FlawKind::Slow | FlawKind::Late)
+                && flaw.is_confirmed()
+                && flaw.pair.is_between(one, other)
+        })
     }
 
     /// Returns the name of the transport, with the rate of its wires.
@@ -109,76 +239,88 @@ impl<'a> HostMatrix<'a> {
         else {
             return MatrixCell::Dead;
         };
+        let is_shown = |flaw: &&PairFlaw<'_>| {
+            let is_other_way =
+                matches!(flaw.probe, PairProbe::Stream(sender) if sender != pair.direction(from));
+            flaw.pair.hosts == pair.hosts && flaw.kind != FlawKind::Crowded && !is_other_way
+        };
         MatrixCell::Measured {
             latency_us,
             gigabits,
             wire_share: pair.wire_gigabits.map(|wire| gigabits / wire),
-            stands_out: self.is_late(pair) || self.is_slow(pair, from) || self.is_lossy(pair),
+            stands_out: pair.failure.is_some()
+                || self.flaws.iter().filter(is_shown).any(PairFlaw::is_confirmed),
         }
     }
 
     /// Returns a sentence for each way in which a host or a link stands out.
     pub fn findings(&self) -> Vec<String> {
-        let pairs = &self.transport.pairs;
-        let latencies = pairs.iter().filter_map(|pair| median(pair.latencies()));
-        let bandwidths =
-            pairs.iter().flat_map(|pair| pair.hosts.iter().filter_map(|host| median(pair.bandwidths(host))));
-        let losses = pairs.iter().map(|pair| 100.0 * LossCount::total(&LossCount::of_pair(pair)).share());
-
-        let slow = format!(
-            "the bandwidth falls from {} to {} Gbit/s",
-            format_number(self.usual_bandwidth),
-            format_number(bandwidths.fold(f64::INFINITY, f64::min))
-        );
-        let late = format!(
-            "the latency rises from {} to {} us",
-            format_number(self.usual_latency),
-            format_number(latencies.fold(0.0, f64::max))
-        );
-        let lossy = format!(
-            "up to {} % of the messages are lost or sent again",
-            format_number(losses.fold(0.0, f64::max))
-        );
-        let findings = [
-            self.finding("nothing gets through", HostPair::is_dead),
-            self.finding(&slow, |pair| pair.hosts.iter().any(|host| self.is_slow(pair, host))),
-            self.finding(&late, |pair| self.is_late(pair)),
-            self.finding(&lossy, |pair| self.is_lossy(pair)),
-        ];
-        findings.into_iter().flatten().collect()
+        let failures = self.transport.pairs.iter().map(|pair| (pair, pair.failure.is_some()));
+        let failure = FaultPlace::find(failures).map(|place| self.blame(Self::failure_words(self.transport), &place));
+        failure.into_iter().chain(FlawKind::ALL.into_iter().filter_map(|kind| self.finding(kind))).collect()
     }
 
-    fn finding(&self, problem: &str, is_bad: impl Fn(&HostPair) -> bool) -> Option<String> {
-        let place =
-            FaultPlace::find(&Vec::from_iter(self.transport.pairs.iter().map(|pair| (pair, is_bad(pair)))))?;
+    /// Returns a sentence for each way in which pairs seem to stand out, without proof. It blames nobody.
+    pub fn suspicions(&self) -> Vec<String> {
+        FlawKind::ALL.into_iter().filter_map(|kind| self.suspicion(kind)).collect()
+    }
+
+    /// Says how the links of a transport have failed.
+    pub(super) fn failure_words(transport: &TransportResults) -> &'static str {
+        let has_worked = transport.pairs.iter().any(|pair| pair.failure.is_some() && !pair.is_dead());
+        if has_worked { "the connection failed during the run" } else { "nothing gets through" }
+    }
+
+    /// Names the place of the confirmed flaws of one kind.
+    fn finding(&self, kind: FlawKind) -> Option<String> {
+        let confirmed = Vec::from_iter(self.flaws.iter().filter(|flaw| flaw.kind == kind && flaw.is_confirmed()));
+        let problem = self.problem(kind, &confirmed)?;
+        if kind == FlawKind::Crowded {
+            return Some(format!("With {}: {problem} {SHARED_UPLINK}.", self.transport.title()));
+        }
+        let is_bad = |pair: &HostPair| confirmed.iter().any(|flaw| flaw.pair.hosts == pair.hosts);
+        let place = FaultPlace::find(self.transport.pairs.iter().map(|pair| (pair, is_bad(pair))))?;
+        Some(self.blame(&problem, &place))
+    }
+
+    fn suspicion(&self, kind: FlawKind) -> Option<String> {
+        let flaws = Vec::from_iter(self.flaws.iter().filter(|flaw| flaw.kind == kind));
+        if flaws.iter().any(|flaw| flaw.is_confirmed()) {
+            return None;
+        }
+        let busy = BTreeSet::from_iter(flaws.iter().flat_map(|flaw| &flaw.judgement.busy_hosts));
+        let why = if busy.is_empty() {
+            String::from("The runs so far do not confirm that.")
+        } else {
+            format!("That is not confirmed, because loopback on {} was slow too.", list(&Vec::from_iter(busy)))
+        };
+        Some(format!("With {}: {} in some pairs. {why}", self.transport.title(), self.problem(kind, &flaws)?))
+    }
+
+    /// Describes the worst of some flaws.
+    fn problem(&self, kind: FlawKind, flaws: &[&PairFlaw<'_>]) -> Option<String> {
+        let values = || flaws.iter().map(|flaw| flaw.value);
+        let [lowest, highest] = [values().reduce(f64::min)?, values().reduce(f64::max)?].map(format_number);
+        Some(match kind {
+            FlawKind::Slow | FlawKind::Crowded => {
+                format!("the bandwidth falls from {} to {lowest} Gbit/s", format_number(self.usual_bandwidth))
+            }
+            FlawKind::Late => {
+                format!("the latency rises from {} to {highest} us", format_number(self.usual_latency))
+            }
+            FlawKind::Lossy => format!("up to {highest} % of the messages are lost or sent again"),
+            FlawKind::LosesFullFrames => {
+                format!("up to {highest} % of the full frames are lost or sent again")
+            }
+        })
+    }
+
+    fn blame(&self, problem: &str, place: &FaultPlace) -> String {
         let start = match &place.hosts[..] {
             [host] => format!("Host {host} is an outlier with"),
             _ => String::from("With"),
         };
-        Some(format!("{start} {}: {problem} {}.", self.transport.title(), place.describe()))
-    }
-
-    fn factor(&self, pair: &HostPair) -> f64 {
-        if self.is_shared && pair.runs.len() <= EARLY_RUNS_MAX { STANDS_OUT_EARLY } else { STANDS_OUT }
-    }
-
-    fn is_late(&self, pair: &HostPair) -> bool {
-        let limit =
-            self.usual_latency * self.factor(pair) + if self.is_shared { LATENCY_SCHEDULING_US } else { 0.0 };
-        !pair.runs.is_empty() && pair.latencies().iter().all(|latency| *latency > limit)
-    }
-
-    fn is_slow(&self, pair: &HostPair, sender: &str) -> bool {
-        !pair.runs.is_empty()
-            && pair.bandwidths(sender).iter().all(|rate| rate * self.factor(pair) < self.usual_bandwidth)
-    }
-
-    /// Compares the losses with those of a link that has carried as many messages and lost none.
-    fn is_lossy(&self, pair: &HostPair) -> bool {
-        let runs = LossCount::of_pair(pair);
-        let sound = Vec::from_iter(runs.iter().map(|run| LossCount { lost: 0.0, ..*run }));
-        let spurious = spurious_share(self.transport.kind, LoadKind::PingPong, 0);
-        change::of_losses(&sound, &runs, spurious) == FabricChange::Worse
+        format!("{start} {}: {problem} {}.", self.transport.title(), place.describe())
     }
 }
 

@@ -1,12 +1,11 @@
 //! Compares the matrix of a transport with that of a baseline. The worst pair decides each figure.
 
-use super::change::{
-    self, Disturbance, FabricChange, LATENCY_SCHEDULING_US, LossCount, MOSTLY_WAITING, SHARED_TOLERANCE,
-    TOLERANCE,
-};
-use super::key_comparison::{ComparedTransport, KeyComparison, spurious_share};
-use super::place::FaultPlace;
-use crate::bench::{HostPair, LoadKind, median};
+use super::change::{CostKind, CostTarget, FabricChange};
+use super::key_comparison::{ComparedTransport, KeyComparison};
+use super::loss::LossCount;
+use super::measured::{pair_losses, pair_runs, runs_in_rounds};
+use super::place::{FaultPlace, SHARED_UPLINK};
+use crate::bench::{HostPair, LoadKind, PairProbe, Repeatable};
 
 /// A pair in the baseline and in this run.
 pub(super) type ComparedPair<'a> = (&'a HostPair, &'a HostPair);
@@ -15,127 +14,132 @@ pub(super) type ComparedPair<'a> = (&'a HostPair, &'a HostPair);
 struct PairChange<'a> {
     pair: &'a HostPair,
     figure: KeyComparison,
-    /// How many times worse its value is.
-    factor: f64,
-}
-
-impl PairChange<'_> {
-    /// Noise may leave some pairs of a bad host undecided. They still show that it is the host, and not one link.
-    fn is_affected(&self) -> bool {
-        let verdict = self.figure.verdict;
-        verdict == FabricChange::Worse
-            || (verdict == FabricChange::Undecided && self.factor > TOLERANCE * TOLERANCE)
-    }
+    /// How much worse its value is. It only ranks the pairs.
+    severity: f64,
 }
 
 impl ComparedTransport<'_> {
-    /// Returns the latency, the bandwidth and the loss of the worst pair.
+    /// Returns the latency, the bandwidth and the losses of the worst pair.
     pub(super) fn matrix(self, pairs: &[ComparedPair<'_>]) -> Vec<KeyComparison> {
-        let is_shared = self.shares_processors();
-        let (mut latencies, mut bandwidths, mut losses) = (Vec::new(), Vec::new(), Vec::new());
-        for pair in pairs.iter().copied() {
-            latencies.extend(self.latency(pair, is_shared));
-            bandwidths
-                .extend([0, 1].into_iter().filter_map(|sender| self.bandwidth(pair, sender, is_shared)));
-            losses.push(self.loss(pair, is_shared));
-        }
-        [latencies, bandwidths, losses].into_iter().filter_map(worst).collect()
+        let each_pair = || pairs.iter().copied();
+        let each_stream = || each_pair().flat_map(|pair| [(pair, 0), (pair, 1)]);
+        let figures = [
+            worst_pair(each_pair().filter_map(|pair| self.latency(pair)).collect()),
+            worst_pair(each_stream().filter_map(|(pair, sender)| self.bandwidth(pair, sender)).collect()),
+            worst_pair(each_pair().filter_map(|pair| self.loss(pair, PairProbe::Ping)).collect()),
+            worst_pair(each_pair().filter_map(|pair| self.loss(pair, PairProbe::FullFrames)).collect()),
+            shared_uplink(each_stream().filter_map(|(pair, sender)| self.crowding(pair, sender)).collect()),
+        ];
+        figures.into_iter().flatten().collect()
     }
 
-    fn latency<'p>(self, (old, new): ComparedPair<'p>, is_shared: bool) -> Option<PairChange<'p>> {
-        let (baseline_runs, runs) = (old.latencies(), new.latencies());
-        let [baseline, now] = [median(baseline_runs.clone())?, median(runs.clone())?];
-        let disturbance =
-            if is_shared { Disturbance::Delay(LATENCY_SCHEDULING_US) } else { Disturbance::Quiet };
-        let mut verdict = change::of_costs(baseline_runs.clone(), runs.clone(), disturbance);
-        let mut factor = now / baseline;
-
-        // Busy processors can raise the medians, even steadily. But each run still has a round trip that did not have to
-        // wait for them, so those decide unless the latency has collapsed.
-        let has_collapsed = verdict == FabricChange::Worse && factor > SHARED_TOLERANCE;
-        if is_shared && !has_collapsed {
-            let [old_floor, floor] =
-                [old, new].map(|pair| Vec::from_iter(pair.runs.iter().map(|run| run.least_latency_us)));
-            factor = median(floor.clone())? / median(old_floor.clone())?;
-            verdict = match change::of_costs(old_floor, floor, disturbance) {
-                FabricChange::Worse => FabricChange::Worse,
-                _ => verdict.max(FabricChange::Undecided),
-            };
-        }
+    fn latency<'p>(self, (old, new): ComparedPair<'p>) -> Option<PairChange<'p>> {
+        let (measured, probe) = (self.measured(), PairProbe::Ping);
+        let [before, now] = [old, new].map(|pair| pair_runs(pair, probe));
+        let target = CostTarget::of_baseline(measured.time_kind(), &before)?;
+        let judgement = target.compare(&before, &now, &measured.pair_evidence(new, probe, target));
 
         let title = format!("latency of the worst pair ({} and {})", new.hosts[0], new.hosts[1]);
-        let figure = self.figure(verdict, "pair_latency_us", title, "us", [baseline, now]);
-        let leans_worse = figure.leans_worse || factor > TOLERANCE;
-        Some(PairChange {
-            pair: new,
-            figure: KeyComparison { baseline_runs, runs, leans_worse, ..figure },
-            factor,
-        })
+        let figure = self.figure(judgement, Repeatable::Alone(new.hosts.clone(), probe));
+        let figure = figure.named("pair_latency_us", title, "us").with_runs(before.costs, now.costs)?;
+        Some(PairChange { pair: new, severity: figure.now / figure.baseline, figure })
     }
 
-    fn bandwidth<'p>(
-        self,
-        (old, new): ComparedPair<'p>,
-        sender: usize,
-        is_shared: bool,
-    ) -> Option<PairChange<'p>> {
+    fn bandwidth<'p>(self, (old, new): ComparedPair<'p>, sender: usize) -> Option<PairChange<'p>> {
         let (from, to) = (&new.hosts[sender], &new.hosts[1 - sender]);
-        let megabytes =
-            |pair: &HostPair| Vec::from_iter(pair.bandwidths(from).iter().map(|gigabits| gigabits * 125.0));
-        let (baseline_runs, runs) = (megabytes(old), megabytes(new));
-        let [baseline, now] = [median(baseline_runs.clone())?, median(runs.clone())?];
-
-        let waits_for_link = |pair: &HostPair| {
-            let loads = pair.runs.iter().map(|run| run.receiver_load[pair.direction(from)]);
-            median(loads.collect()).is_some_and(|load| load < MOSTLY_WAITING)
-        };
-        let disturbance = match is_shared {
-            false => Disturbance::Quiet,
-            true if waits_for_link(old) && waits_for_link(new) => Disturbance::Delay(0.0),
-            true => Disturbance::Bottleneck,
-        };
-        let [old_costs, costs] =
-            [&baseline_runs, &runs].map(|runs| runs.iter().map(|run| run.recip()).collect());
-        let verdict = change::of_costs(old_costs, costs, disturbance);
+        let probe = PairProbe::Stream(sender);
+        let (before, now) = (pair_runs(old, PairProbe::Stream(old.direction(from))), pair_runs(new, probe));
+        let target = CostTarget::of_baseline(CostKind::Rate, &before)?;
+        let judgement = target.compare(&before, &now, &self.measured().pair_evidence(new, probe, target));
 
         let title = format!("bandwidth of the worst pair (from {from} to {to})");
-        let figure = self.figure(verdict, "pair_megabytes_per_s", title, "MB/s", [baseline, now]);
-        let figure = KeyComparison { baseline_runs, runs, leans_worse: now < baseline, ..figure };
-        Some(PairChange { pair: new, figure, factor: baseline / now })
+        let figure = self.figure(judgement, Repeatable::Alone(new.hosts.clone(), probe));
+        let figure = figure
+            .named("pair_megabytes_per_s", title, "MB/s")
+            .with_runs(megabytes(&before.costs), megabytes(&now.costs))?;
+        Some(PairChange { pair: new, severity: figure.baseline / figure.now, figure })
     }
 
-    fn loss<'p>(self, (old, new): ComparedPair<'p>, is_shared: bool) -> PairChange<'p> {
-        let counts = [old, new].map(LossCount::of_pair);
-        let spurious = if is_shared { spurious_share(self.new.kind, LoadKind::PingPong, 0) } else { 0.0 };
-        let verdict = change::of_losses(&counts[0], &counts[1], spurious);
-        let [baseline, now] = counts.each_ref().map(|runs| 100.0 * LossCount::total(runs).share());
-        let [baseline_runs, runs] =
-            counts.map(|runs| Vec::from_iter(runs.iter().map(|run| 100.0 * run.share())));
+    /// Compares a stream that is sound alone, but has become slow while other pairs send.
+    fn crowding<'p>(self, (old, new): ComparedPair<'p>, sender: usize) -> Option<PairChange<'p>> {
+        let (from, to) = (&new.hosts[sender], &new.hosts[1 - sender]);
+        let before = runs_in_rounds(old, old.direction(from));
+        let target = CostTarget::of_baseline(CostKind::Rate, &before)?;
+        let judgement = self.measured().judge_crowding(new, sender, target)?;
 
-        let title = format!("loss of the worst pair ({} and {})", new.hosts[0], new.hosts[1]);
-        let figure = self.figure(verdict, "pair_loss_percent", title, "%", [baseline, now]);
-        // The baseline usually has no loss at all, so both values are counted from half a percent.
-        let factor = (now + 0.5) / (baseline + 0.5);
-        PairChange { pair: new, figure: KeyComparison { baseline_runs, runs, ..figure }, factor }
+        let title = format!("bandwidth beside other pairs (from {from} to {to})");
+        let figure = self
+            .figure(judgement, Repeatable::Round(new.hosts.clone()))
+            .named("shared_megabytes_per_s", title, "MB/s")
+            .with_runs(megabytes(&before.costs), megabytes(&runs_in_rounds(new, sender).costs))?;
+        Some(PairChange { pair: new, severity: figure.baseline / figure.now, figure })
+    }
+
+    fn loss<'p>(self, (old, new): ComparedPair<'p>, probe: PairProbe) -> Option<PairChange<'p>> {
+        let [mut before, now] = [old, new].map(|pair| pair_losses(pair, probe));
+        if now.is_empty() {
+            return None;
+        }
+        // A baseline before format 1.14 has no full frames. A sound link loses no more of those than of short messages.
+        if before.is_empty() {
+            before = pair_losses(old, PairProbe::Ping);
+        }
+        let judgement = self.measured().judge_losses(LoadKind::PingPong, 0, &before, &now);
+
+        let (name, label) = match probe {
+            PairProbe::FullFrames => ("pair_frame_loss_percent", "loss of full frames"),
+            _ => ("pair_loss_percent", "loss"),
+        };
+        let title = format!("{label} of the worst pair ({} and {})", new.hosts[0], new.hosts[1]);
+        let figure =
+            self.figure(judgement, Repeatable::Alone(new.hosts.clone(), probe)).named(name, title, "%");
+        let [baseline_runs, runs] =
+            [&before, &now].map(|runs| Vec::from_iter(runs.iter().map(|run| 100.0 * run.share())));
+        let [baseline, now] = [&before, &now].map(|runs| 100.0 * LossCount::total(runs).share());
+        let figure = KeyComparison { baseline, now, baseline_runs, runs, ..figure };
+        Some(PairChange { pair: new, severity: now - baseline, figure })
     }
 }
 
-/// Returns the gravest change. If it is for the worse, it also says at which hosts.
-fn worst(mut changes: Vec<PairChange<'_>>) -> Option<KeyComparison> {
-    changes.sort_by(|a, b| a.figure.verdict.cmp(&b.figure.verdict).then(b.factor.total_cmp(&a.factor)));
+/// Converts the costs of a stream to MB/s.
+fn megabytes(costs: &[f64]) -> Vec<f64> {
+    costs.iter().map(|cost| 125.0 / cost).collect()
+}
 
-    let mut measured: Vec<(&HostPair, bool)> = Vec::new();
-    for change in &changes {
-        match measured.iter_mut().find(|(pair, _)| pair.hosts == change.pair.hosts) {
-            Some((_, is_bad)) => *is_bad |= change.is_affected(),
-            None => measured.push((change.pair, change.is_affected())),
-        }
+/// Returns the gravest change, with the suspects and the busy hosts of all.
+fn gravest(mut changes: Vec<PairChange<'_>>) -> Option<KeyComparison> {
+    changes.sort_by(|a, b| a.figure.verdict.cmp(&b.figure.verdict).then(b.severity.total_cmp(&a.severity)));
+    let mut figures = changes.into_iter().map(|change| change.figure);
+    let mut gravest = figures.next()?;
+    for other in figures {
+        gravest.suspects.extend(other.suspects);
+        gravest.busy_hosts.extend(other.busy_hosts);
     }
+    gravest.busy_hosts.sort();
+    gravest.busy_hosts.dedup();
+    Some(gravest)
+}
 
-    let mut figure = changes.into_iter().next()?.figure;
-    if let Some(place) = FaultPlace::find(&measured).filter(|_| figure.verdict == FabricChange::Worse) {
+/// Returns the gravest change. If it is for the worse, it also says where. Only confirmed pairs count for that.
+fn worst_pair(changes: Vec<PairChange<'_>>) -> Option<KeyComparison> {
+    let place = FaultPlace::find(
+        changes.iter().map(|change| (change.pair, change.figure.verdict == FabricChange::Worse)),
+    );
+    let mut figure = gravest(changes)?;
+    if let Some(place) = place {
         figure.hosts = place.all_hosts();
         figure.place = Some(place.describe());
     }
     Some(figure)
+}
+
+/// Returns the gravest of the streams that are slow only beside others. One pair has nobody to share a link with.
+fn shared_uplink(changes: Vec<PairChange<'_>>) -> Option<KeyComparison> {
+    let first = changes.first()?.pair;
+    if changes.iter().all(|change| change.pair.hosts == first.hosts) {
+        return None;
+    }
+    let figure = gravest(changes)?;
+    let place = (figure.verdict == FabricChange::Worse).then(|| SHARED_UPLINK.to_owned());
+    Some(KeyComparison { place, ..figure })
 }

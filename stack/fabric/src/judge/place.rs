@@ -6,6 +6,10 @@ use crate::bench::HostPair;
 /// The most pairs that a sentence names.
 const NAMED_PAIRS_MAX: usize = 4;
 
+/// The place of a fault that slows down several pairs, none of which is slow alone.
+pub(super) const SHARED_UPLINK: &str =
+    "only while several pairs send at once, so look for a narrow uplink that they share";
+
 /// The part of a fabric that explains its bad pairs.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct FaultPlace {
@@ -18,8 +22,15 @@ pub(super) struct FaultPlace {
 }
 
 impl FaultPlace {
-    /// Finds the place. Each pair that was measured comes with whether it is bad.
-    pub(super) fn find(measured: &[(&HostPair, bool)]) -> Option<Self> {
+    /// Finds the place. Each figure that was measured comes with its pair, and with whether it is bad.
+    pub(super) fn find<'a>(figures: impl IntoIterator<Item = (&'a HostPair, bool)>) -> Option<Self> {
+        let mut measured: Vec<(&HostPair, bool)> = Vec::new();
+        for (pair, is_bad) in figures {
+            match measured.iter_mut().find(|(other, _)| other.hosts == pair.hosts) {
+                Some((_, has_bad_figure)) => *has_bad_figure |= is_bad,
+                None => measured.push((pair, is_bad)),
+            }
+        }
         let bad = Vec::from_iter(measured.iter().filter(|(_, is_bad)| *is_bad).map(|(pair, _)| &pair.hosts));
         if bad.is_empty() {
             return None;

@@ -21,7 +21,7 @@ const OVERTIME: u32 = 6;
 /// The silence after which such a ping-pong gives up.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// The interval at which the responder checks whether it should stop.
-const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The parameters of a ping-pong on one node.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]

@@ -10,7 +10,7 @@ use crate::measure::ResourceUsage;
 use crate::transport::{Error, NodeId, Transport, TransportCounters};
 
 /// The interval at which a receiver checks whether it should stop.
-const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a sender waits for the fabric to take a message.
 const SEND_LIMIT: Duration = Duration::from_secs(1);
 /// The number of messages that a sender gives to the transport at once.

@@ -1,7 +1,7 @@
 //! Says where the nodes of a benchmark run.
 
 use std::ffi::OsString;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use crate::launcher::HostLauncher;
 use crate::transport::NodeId;
@@ -26,7 +26,7 @@ pub enum NodePlacement {
         /// The command that starts one.
         command: Vec<OsString>,
     },
-    /// Other machines. At each address, [`serve`](crate::serve) runs one node.
+    /// Other machines. At each address, [`serve`](crate::serve) runs a node.
     There(Vec<SocketAddr>),
     /// Other machines, on which the benchmark starts the nodes itself.
     Hosts {
@@ -62,11 +62,15 @@ impl NodePlacement {
         }
     }
 
-    /// Returns the placement of only two of the nodes.
-    pub(crate) fn pair(&self, nodes: [NodeId; 2]) -> Self {
+    /// Returns the placement of some of the nodes. A node that is named several times gets neighbours on its host.
+    pub(crate) fn select(&self, nodes: &[NodeId]) -> Self {
+        let count = nodes.len();
         match self {
-            Self::Here { command, ip, .. } => Self::Here { count: 2, command: command.clone(), ip: *ip },
-            Self::Apart { command, .. } => Self::Apart { count: 2, command: command.clone() },
+            Self::Here { command, ip, .. } => Self::Here { count, command: command.clone(), ip: *ip },
+            Self::Apart { command, .. } if nodes.windows(2).all(|pair| pair[0] == pair[1]) => {
+                Self::Here { count, command: command.clone(), ip: Ipv4Addr::LOCALHOST.into() }
+            }
+            Self::Apart { command, .. } => Self::Apart { count, command: command.clone() },
             Self::There(addresses) => {
                 Self::There(nodes.iter().filter_map(|node| addresses.get(*node).copied()).collect())
             }

@@ -117,7 +117,7 @@ impl SharedNetwork {
     }
 
     /// Returns the network between only two of its hosts.
-    pub(crate) fn between(&self, nodes: [usize; 2]) -> Self {
+    pub(crate) fn between(&self, nodes: &[usize]) -> Self {
         let ends = nodes.iter().filter_map(|node| self.ends.get(*node).cloned()).collect();
         Self { ends, subnet: self.subnet.clone(), ..*self }
     }

@@ -68,18 +68,41 @@ struct TcpTransport {
     /// The node that is read first. It is the one after the last sender, so that none starves.
     next: usize,
     refused: u64,
-    /// The number of retransmitted segments when the transport was linked.
-    initial_retransmits: u64,
+    /// The retransmissions when the transport was linked.
+    initial_retransmits: RetransmitCounts,
 }
 
-/// Returns the number of retransmitted segments: `RetransSegs` of RFC 4022, from /proc/net/snmp. It covers
-/// all connections of the network namespace.
-fn retransmitted_segments() -> u64 {
-    let table = std::fs::read_to_string("/proc/net/snmp").unwrap_or_default();
-    let mut lines = table.lines().filter_map(|line| line.strip_prefix("Tcp: "));
+/// The retransmissions of the whole network namespace, which includes those of other programs.
+#[derive(Clone, Copy)]
+struct RetransmitCounts {
+    /// `RetransSegs` of RFC 4022.
+    all: u64,
+    /// Those whose receiver has reported a duplicate (RFC 2883). TCP repeats a segment whenever a busy receiver is late,
+    /// although nothing was lost.
+    needless: u64,
+}
+
+impl RetransmitCounts {
+    fn read() -> Self {
+        Self {
+            all: kernel_counter("/proc/net/snmp", "Tcp: ", "RetransSegs"),
+            needless: kernel_counter("/proc/net/netstat", "TcpExt: ", "TCPDSACKRecv"),
+        }
+    }
+
+    /// Returns how many segments had to be sent again since an earlier reading.
+    fn needed_since(self, earlier: Self) -> u64 {
+        self.all.saturating_sub(earlier.all).saturating_sub(self.needless.saturating_sub(earlier.needless))
+    }
+}
+
+/// Reads a counter from a table that has a line of names and a line of values for each prefix.
+fn kernel_counter(path: &str, prefix: &str, counter: &str) -> u64 {
+    let table = std::fs::read_to_string(path).unwrap_or_default();
+    let mut lines = table.lines().filter_map(|line| line.strip_prefix(prefix));
     let names = lines.next().unwrap_or_default();
     let values = lines.next().unwrap_or_default();
-    let column = names.split(' ').position(|name| name == "RetransSegs");
+    let column = names.split(' ').position(|name| name == counter);
     let value = column.and_then(|column| values.split(' ').nth(column));
     value.and_then(|value| value.parse().ok()).unwrap_or_default()
 }
@@ -94,7 +117,7 @@ impl TcpTransport {
     ) -> Result<Self, Error> {
         let mut connector = TcpConnector::new(listener, interface, own, super::udp::parse(addresses)?)?;
         let links = connector.connect_all(LINK_LIMIT)?;
-        let initial_retransmits = retransmitted_segments();
+        let initial_retransmits = RetransmitCounts::read();
         Ok(Self { links, connector, reconnects: 0, waiting, next: 0, refused: 0, initial_retransmits })
     }
 
@@ -223,7 +246,7 @@ impl Transport for TcpTransport {
     }
 
     fn counters(&self) -> TransportCounters {
-        let retransmits = retransmitted_segments().saturating_sub(self.initial_retransmits);
+        let retransmits = RetransmitCounts::read().needed_since(self.initial_retransmits);
         let refused = self.refused;
         let reconnects = self.reconnects;
         TransportCounters { refused, retransmits, reconnects, ..TransportCounters::default() }

@@ -31,10 +31,10 @@ Examples:
 
 Exit codes:
   0  Every transport named in --transport was measured. Without that option, transports that the machine lacks are skipped.
-  1  The fabric is worse than the baseline, a link in the baseline no longer works, or --check found a problem.
+  1  The fabric is worse than the baseline, a link in the baseline no longer works, --strict found an outlier, or --check found a problem.
   4  The baseline cannot be compared with this run.
   5  A transport or a node failed, or none of the default transports could be measured.
-  8  The result is incomplete: a transport named in --transport or a network named in --network was not measured, a firewall blocks IPoIB, RDMA and ipoib are named but cannot be compared, this run lacks a network, a host or a figure of the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench.
+  8  The result is incomplete: a transport named in --transport or a network named in --network was not measured, a firewall blocks IPoIB, RDMA and ipoib are named but cannot be compared, this run lacks a network, a host or a figure of the baseline, a host was too busy to tell whether a link has become slower, or SIGINT or SIGTERM interrupted the bench.
 
 Only the network that the answer is based on must be measured. Other networks are optional, unless the baseline includes them. Whatever was measured is always reported and saved.";
 
@@ -107,7 +107,8 @@ pub(crate) struct FabricArgs {
     /// The parts of the bench to run. With --hosts, the bench always measures the pairs of hosts first.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = [BenchPart::Pairs, BenchPart::OneSided, BenchPart::Rings, BenchPart::Locks, BenchPart::Timeout, BenchPart::Detection])]
     pub(super) parts: Vec<BenchPart>,
-    /// How many times to repeat each measurement. A comparison with a baseline needs five runs.
+    /// How many times to repeat each measurement. A comparison with a baseline needs five runs. A figure that falls short of the
+    /// baseline gets up to 15 further runs.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) repeat: u16,
     /// The duration of each run, in seconds.
@@ -132,7 +133,7 @@ pub(crate) struct FabricArgs {
     /// or qperf is shown next to the results, but not judged. Repeat the option for each file.
     #[arg(long, value_name = "FILE")]
     pub(super) baseline: Vec<PathBuf>,
-    /// Exit with 8 instead of 0 if the results are too noisy to compare with the baseline.
+    /// Also fail if a host or a link is an outlier among the others, even if it already was one in the baseline.
     #[arg(long, requires = "baseline")]
     pub(super) strict: bool,
     /// Measure nothing: show this JSON report, or compare it with --baseline.
@@ -199,7 +200,7 @@ impl From<WaitingName> for WaitMode {
 /// A part of the bench.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(super) enum BenchPart {
-    /// Latency and throughput between the first two nodes, as perftest and qperf measure them.
+    /// Latency and throughput between a typical pair of nodes, as perftest and qperf measure them.
     Pairs,
     /// Latency and bandwidth of RDMA write and read between two nodes, for the transport rc.
     OneSided,

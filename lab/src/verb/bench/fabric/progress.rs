@@ -87,7 +87,8 @@ impl BenchObserver for FabricProgress<'_> {
         let width = terminal::width();
         let mut text =
             String::from("First answer, from one short run between the hosts. More runs follow.\n");
-        for finding in HostMatrix::all(report).iter().flat_map(HostMatrix::findings) {
+        let matrices = HostMatrix::all(report);
+        for finding in matrices.iter().flat_map(|matrix| [matrix.findings(), matrix.suspicions()].concat()) {
             text += &format!("{}\n", terminal::wrap_untrusted(&finding, 0, width));
         }
         self.show_early(report, &(text + &render::matrices(report, self.pen, width)));

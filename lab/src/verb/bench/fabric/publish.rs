@@ -112,7 +112,7 @@ fn judge(
                 same, and either both or neither must be emulated";
             Err(VerbError::new(ExitKind::Refused, words))
         }
-        Some(comparison) if comparison.lacks_answer() => Ok(ExitKind::Untested),
+        Some(BaselineComparison { verdict: FabricChange::Undecided, .. }) => Ok(ExitKind::Untested),
         _ => Ok(ExitKind::Success),
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::bench::{HostPair, PairRun};
+use crate::bench::{AloneRuns, HostPair, MessageCount, PairRun, PingRun};
 use crate::judge::{FabricAnswer, HostMatrix};
 use crate::survey::WarningKind;
 
@@ -21,10 +21,12 @@ fn report() -> FabricReport {
     report.hosts = ["a", "b", "c"].map(String::from).into();
     report.settings.nodes = 3;
     let run = PairRun {
-        latency_us: 200.0,
-        least_latency_us: 180.0,
-        messages: 2000,
-        lost: 0,
+        ping: PingRun {
+            latency_us: 200.0,
+            least_latency_us: 180.0,
+            count: MessageCount { messages: 2000, lost: 0 },
+        },
+        full_frames: None,
         gigabits_per_s: [8.0; 2],
         receiver_load: [0.1; 2],
     };
@@ -32,6 +34,7 @@ fn report() -> FabricReport {
         hosts: hosts.map(String::from),
         wire_gigabits: Some(10.0),
         runs: vec![run.clone(); 5],
+        alone: AloneRuns::default(),
         failure: None,
     }));
     report
@@ -51,6 +54,10 @@ fn answer(before: &FabricReport, now: &FabricReport) -> String {
     [vec![comparison.headline()], comparison.reasons()].concat().join("\n")
 }
 
+fn is_undecided(before: &FabricReport, now: &FabricReport) -> bool {
+    BaselineComparison::new(before, now, false).verdict == FabricChange::Undecided
+}
+
 #[test]
 fn an_unchanged_fabric_is_the_same_and_no_host_stands_out() {
     assert_eq!(answer(&report(), &report()), "THE SAME as the baseline, in 6 of 6 key figures.");
@@ -67,13 +74,16 @@ fn a_slow_third_host_is_worse_and_named() {
 }
 
 #[test]
-fn one_run_on_a_busy_machine_names_only_a_large_difference() {
-    let findings = |change| {
-        let mut report = changed(&[0, 1], change);
-        report.transports[0].pairs.iter_mut().for_each(|pair| pair.runs.truncate(1));
-        HostMatrix::all(&report)[0].findings().len()
-    };
-    assert_eq!([findings(|run| run.latency_us *= 2.0), findings(|run| run.latency_us *= 4.0)], [0, 1]);
+fn one_run_blames_no_host() {
+    let mut report = changed(&[0, 1], |run| run.ping.latency_us *= 4.0);
+    report.transports[0].pairs.iter_mut().for_each(|pair| pair.runs.truncate(1));
+
+    assert_eq!(HostMatrix::all(&report)[0].findings(), [""; 0]);
+    assert_eq!(
+        HostMatrix::all(&report)[0].suspicions(),
+        ["With udp: the latency rises from 200 to 800 us in some pairs. The runs so far do not confirm that."
+        ]
+    );
 }
 
 #[test]
@@ -83,7 +93,7 @@ fn the_fastest_round_trips_decide_where_a_busy_machine_scatters_the_medians() {
         for (run, latency_us) in
             now.transports[0].pairs[2].runs.iter_mut().zip([400.0, 500.0, 600.0, 900.0, 1500.0])
         {
-            *run = PairRun { latency_us, least_latency_us, ..run.clone() };
+            run.ping = PingRun { latency_us, least_latency_us, ..run.ping };
         }
         BaselineComparison::new(&report(), &now, false).verdict
     };
@@ -93,15 +103,18 @@ fn the_fastest_round_trips_decide_where_a_busy_machine_scatters_the_medians() {
 #[test]
 fn steadily_higher_medians_alone_prove_nothing_on_a_busy_machine() {
     let verdict = |change| BaselineComparison::new(&report(), &changed(&[2], change), false).verdict;
-    assert_eq!(verdict(|run| run.latency_us *= 3.0), FabricChange::Undecided);
-    assert_eq!(verdict(|run| run.latency_us *= 20.0), FabricChange::Worse);
+    assert_eq!(verdict(|run| run.ping.latency_us *= 3.0), FabricChange::Undecided);
+    assert_eq!(
+        verdict(|run| (run.ping.latency_us, run.ping.least_latency_us) = (600.0, 540.0)),
+        FabricChange::Worse
+    );
 }
 
 #[test]
 fn one_bad_link_blames_no_host() {
     for change in [
-        |run: &mut PairRun| (run.latency_us, run.least_latency_us) = (400.0, 360.0),
-        |run: &mut PairRun| run.lost = 20,
+        |run: &mut PairRun| (run.ping.latency_us, run.ping.least_latency_us) = (400.0, 360.0),
+        |run: &mut PairRun| run.ping.count.lost = 20,
     ] {
         assert!(answer(&report(), &changed(&[2], change)).ends_with("It is worse between b and c."));
     }
@@ -139,7 +152,7 @@ fn a_network_that_is_missing_is_dead_only_if_the_run_has_tried_it() {
     before.transports[0].network = Some(0);
     let mut now = report();
     now.planned_transports = now.transports.drain(..).map(|row| (row.kind, row.waiting)).collect();
-    assert!(BaselineComparison::new(&before, &now, false).lacks_answer());
+    assert!(is_undecided(&before, &now));
 
     now.silent_networks = vec![String::from("10.0.0.0/8")];
     assert_eq!(BaselineComparison::new(&before, &now, false).verdict, FabricChange::Worse);
@@ -160,7 +173,7 @@ fn what_this_run_has_left_out_does_not_pass() {
         (without_case, "for bandwidth (stream 1 KiB)"),
         (without_transport, "udp events: this run did not measure it"),
     ] {
-        assert!(BaselineComparison::new(&report(), &now, false).lacks_answer(), "{missing}");
+        assert!(is_undecided(&report(), &now), "{missing}");
         assert!(answer(&report(), &now).contains(missing), "{}", answer(&report(), &now));
     }
 }
@@ -182,7 +195,7 @@ fn each_size_of_the_baseline_is_judged() {
 #[test]
 fn an_old_baseline_says_which_pair_it_covers() {
     assert_eq!(
-        answer(&old_report(), &changed(&[1, 2], |run| run.latency_us *= 20.0)),
+        answer(&old_report(), &changed(&[1, 2], |run| run.ping.latency_us *= 20.0)),
         "THE SAME as the baseline, in 3 of 3 key figures, for the pair of the first two nodes."
     );
 }
@@ -203,7 +216,7 @@ fn a_dead_port_with_a_detour_is_not_the_same() {
     let mut now = report();
     now.transports[0].may_leave_interface = true;
 
-    assert!(BaselineComparison::new(&report(), &now, false).lacks_answer());
+    assert!(is_undecided(&report(), &now));
     assert_eq!(
         answer(&report(), &now),
         "UNDECIDED: only some of the results could be compared with the baseline.\n\
@@ -241,10 +254,10 @@ fn too_few_runs_do_not_pass() {
     let mut few = enough.clone();
     few.settings.repeat = 4;
     few.transports[0].pairs.iter_mut().for_each(|pair| pair.runs.truncate(4));
-    assert!(!BaselineComparison::new(&enough, &enough, false).lacks_answer());
+    assert!(!is_undecided(&enough, &enough));
 
     for (before, now) in [(&enough, &few), (&few, &enough)] {
-        assert!(BaselineComparison::new(before, now, false).lacks_answer());
+        assert!(is_undecided(before, now));
         assert!(answer(before, now).contains("need --repeat 5 or more"), "{}", answer(before, now));
     }
 }

@@ -1,0 +1,191 @@
+//! Reads from a report what the rules need to judge a transport: how its hosts were doing, and the runs of its pairs.
+
+use super::busy_warning;
+use super::change::{
+    CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement,
+};
+use super::loss::{self, LossCount};
+use crate::bench::{
+    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, Repeatable,
+    TransportResults, median,
+};
+use crate::transport::TransportKind;
+
+/// A smaller rise of a time is no change if the message passes through the kernel, in microseconds. The kernel's own time
+/// differs by that much between two processors of one host.
+const SOCKET_RESOLUTION_US: f64 = 5.0;
+
+/// A transport, with the report that it belongs to.
+#[derive(Clone, Copy)]
+pub(super) struct MeasuredTransport<'a> {
+    pub(super) report: &'a FabricReport,
+    pub(super) row: &'a TransportResults,
+}
+
+/// A measurement whose figure has not passed.
+#[derive(Clone)]
+pub(super) struct Suspect {
+    pub(super) measurement: OpenMeasurement,
+    /// Whether it is worse, and further runs are unlikely to change that.
+    pub(super) is_clear: bool,
+}
+
+impl<'a> MeasuredTransport<'a> {
+    /// Returns whether other work may have slowed it down. An emulated network runs on the processors too.
+    pub(super) fn shares_processors(self) -> bool {
+        self.report.emulated(self.row).is_some() || busy_warning(self.report).is_some()
+    }
+
+    /// Returns the kind of its times in microseconds.
+    pub(super) fn time_kind(self) -> CostKind {
+        CostKind::Time { resolution: if self.row.kind.is_verbs() { 0.0 } else { SOCKET_RESOLUTION_US } }
+    }
+
+    pub(super) fn suspect(self, what: Repeatable, judgement: &Judgement) -> Option<Suspect> {
+        let needs_control = self.shares_processors();
+        let measurement = OpenMeasurement { subject: self.row.subject(), what, needs_control };
+        (!judgement.passes()).then_some(Suspect { measurement, is_clear: judgement.is_clear })
+    }
+
+    /// Returns the control of a measurement on each of its hosts, or `None` if a host has none.
+    pub(super) fn controls(self, what: &Repeatable) -> Option<Vec<&'a LoopbackControl>> {
+        let key = self.report.control_load(self.row, what);
+        let of_host =
+            |host: &str| self.row.controls.iter().find(|it| it.host == host && it.case.key() == key);
+        let controls: Option<Vec<_>> =
+            self.report.hosts_of(what).into_iter().map(|(_, host)| of_host(host)).collect();
+        controls.filter(|controls| !controls.is_empty())
+    }
+
+    /// Returns what is known about the hosts of a measurement. `read` takes the usual and the highest cost from a control.
+    pub(super) fn evidence(
+        self,
+        what: &Repeatable,
+        points_to_processors: bool,
+        read: impl Fn(&MeasuredCase) -> Option<[f64; 2]>,
+    ) -> HostEvidence {
+        if !self.shares_processors() {
+            return HostEvidence::Idle;
+        }
+        let nodes = self.report.nodes_of(what).len();
+        let host_control = |control: &LoopbackControl| {
+            // A message of a larger ring passes more nodes than one of the control does.
+            let scale = (nodes as f64 / control.nodes.max(1) as f64).max(1.0);
+            let [usual, slowest] = read(&control.case)?.map(|cost| cost * scale);
+            Some(HostControl { host: control.host.clone(), usual, slowest })
+        };
+        match self.controls(what).and_then(|controls| controls.into_iter().map(host_control).collect()) {
+            Some(hosts) => HostEvidence::Controls { hosts, is_busy: busy_warning(self.report).is_some() },
+            None => HostEvidence::Unknown { points_to_processors },
+        }
+    }
+
+    /// Returns what is known about the hosts of a pair. Their controls count only if this pair was repeated beside them.
+    pub(super) fn pair_evidence(self, pair: &HostPair, probe: PairProbe, target: CostTarget) -> HostEvidence {
+        let points_to_processors = match probe {
+            PairProbe::Stream(sender) => {
+                let loads = pair.runs.iter().map(|run| run.receiver_load[sender]);
+                median(loads.collect()).is_some_and(is_overworked)
+            }
+            _ => target.keeps_fastest(&pair_runs(pair, probe)),
+        };
+        let what = Repeatable::Alone(pair.hosts.clone(), probe);
+        self.evidence(&what, points_to_processors, |control| match probe {
+            _ if pair.repeats(probe) == 0 => None,
+            PairProbe::Stream(_) => stream_costs(control),
+            _ => time_costs(control, "latency"),
+        })
+    }
+
+    /// Compares its losses with earlier ones. `bytes` is the size of the messages.
+    pub(super) fn judge_losses(
+        self,
+        load: LoadKind,
+        bytes: usize,
+        before: &[LossCount],
+        now: &[LossCount],
+    ) -> Judgement {
+        match loss::compare(before, now) {
+            FabricChange::Worse if LossCount::total(now).share() <= self.needless_share(load, bytes) => {
+                Judgement::plain(FabricChange::Undecided)
+            }
+            change => Judgement { is_clear: change == FabricChange::Worse, ..Judgement::plain(change) },
+        }
+    }
+
+    /// Before format 1.14, the losses of TCP included segments that a busy receiver had merely acknowledged late. Returns
+    /// the share of the messages that this can explain.
+    fn needless_share(self, load: LoadKind, bytes: usize) -> f64 {
+        /// A message of this size fits into one segment.
+        const SEGMENT_BYTES: usize = 1400;
+
+        let minor = self.report.fabric.strip_prefix("1.").and_then(|minor| minor.parse::<u32>().ok());
+        let is_affected = self.row.kind == TransportKind::Tcp && minor.is_some_and(|minor| minor < 14);
+        match load {
+            _ if !(is_affected && self.shares_processors()) => 0.0,
+            LoadKind::PingPong if bytes <= SEGMENT_BYTES => 0.005,
+            LoadKind::PingPong => 0.05,
+            _ => 1.0,
+        }
+    }
+
+    /// Judges a stream by the runs in which the other pairs of its round were sending too. Returns a verdict only if
+    /// those clearly miss a target that the stream reaches alone, as they do behind a narrow uplink.
+    pub(super) fn judge_crowding(
+        self,
+        pair: &HostPair,
+        sender: usize,
+        target: CostTarget,
+    ) -> Option<Judgement> {
+        let in_rounds = runs_in_rounds(pair, sender);
+        let alone = median(pair.alone.gigabits_per_s[sender].clone())?;
+        if !(target.accepts(alone.recip()) && target.is_far_from(&in_rounds.costs)) {
+            return None;
+        }
+        let evidence = self.evidence(&Repeatable::Round(pair.hosts.clone()), true, stream_costs);
+        Some(target.judge(&in_rounds, &evidence))
+    }
+}
+
+/// Returns whether a receiver with this load could not have worked much faster.
+pub(super) fn is_overworked(load: f64) -> bool {
+    load * HEADROOM > 1.0
+}
+
+/// Returns the median and the slowest time of a control, in microseconds.
+pub(super) fn time_costs(control: &MeasuredCase, distribution: &str) -> Option<[f64; 2]> {
+    let name = if control.load == LoadKind::PingPong { "latency" } else { distribution };
+    let runs = Vec::from_iter(control.runs.iter().filter_map(|run| run.quantiles.get(name)));
+    Some([median(runs.iter().map(|it| it.p50).collect())?, median(runs.iter().map(|it| it.max).collect())?])
+}
+
+fn stream_costs(control: &MeasuredCase) -> Option<[f64; 2]> {
+    Some([control.median("gigabits_per_s")?.recip(); 2])
+}
+
+/// Returns the costs of all runs of a stream, or else the latencies.
+pub(super) fn pair_runs(pair: &HostPair, probe: PairProbe) -> FigureRuns {
+    match probe {
+        PairProbe::Stream(sender) => rate_runs(pair.bandwidths(&pair.hosts[sender])),
+        _ => FigureRuns {
+            costs: pair.latencies(),
+            fastest: pair.pings().map(|run| run.least_latency_us).collect(),
+        },
+    }
+}
+
+pub(super) fn runs_in_rounds(pair: &HostPair, sender: usize) -> FigureRuns {
+    rate_runs(pair.runs.iter().map(|run| run.gigabits_per_s[sender]).collect())
+}
+
+fn rate_runs(gigabits: Vec<f64>) -> FigureRuns {
+    FigureRuns { costs: gigabits.into_iter().map(f64::recip).collect(), fastest: Vec::new() }
+}
+
+/// Returns the losses of each run with full frames, or else with short messages.
+pub(super) fn pair_losses(pair: &HostPair, probe: PairProbe) -> Vec<LossCount> {
+    match probe {
+        PairProbe::FullFrames => pair.full_frames().map(LossCount::from).collect(),
+        _ => pair.pings().map(|run| LossCount::from(&run.count)).collect(),
+    }
+}
