@@ -286,7 +286,11 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
     let _loops = is_campaign().then(BusyLoops::start);
     // PROPTEST_RNG_SEED draws other sites and regressions.
     let config = Config::default();
-    let mut runner = if config.rng_seed == RngSeed::Random { TestRunner::deterministic() } else { TestRunner::new(config) };
+    let mut runner = if config.rng_seed == RngSeed::Random {
+        TestRunner::deterministic()
+    } else {
+        TestRunner::new(config)
+    };
     let mut sites = Vec::from_iter((0..site_count).map(|_| sites().new_tree(&mut runner).unwrap().current()));
     sites.iter_mut().step_by(3).for_each(|site| site.replays_corosync = true);
     let mut draws = Vec::from_iter(

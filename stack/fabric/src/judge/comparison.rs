@@ -68,7 +68,9 @@ impl BaselineComparison {
             comparison.outliers = matrices.iter().flat_map(HostMatrix::findings).collect();
             let suspicions = Vec::from_iter(matrices.iter().flat_map(HostMatrix::suspicions));
             if !suspicions.is_empty() {
-                comparison.not_compared.push(String::from("a possible outlier, which --strict would not allow"));
+                comparison
+                    .not_compared
+                    .push(String::from("a possible outlier, which --strict would not allow"));
             }
             comparison.notes.extend(suspicions);
         }

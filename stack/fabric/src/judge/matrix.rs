@@ -256,7 +256,8 @@ impl<'a> HostMatrix<'a> {
     /// Returns a sentence for each way in which a host or a link stands out.
     pub fn findings(&self) -> Vec<String> {
         let failures = self.transport.pairs.iter().map(|pair| (pair, pair.failure.is_some()));
-        let failure = FaultPlace::find(failures).map(|place| self.blame(Self::failure_words(self.transport), &place));
+        let failure =
+            FaultPlace::find(failures).map(|place| self.blame(Self::failure_words(self.transport), &place));
         failure.into_iter().chain(FlawKind::ALL.into_iter().filter_map(|kind| self.finding(kind))).collect()
     }
 
@@ -273,7 +274,8 @@ impl<'a> HostMatrix<'a> {
 
     /// Names the place of the confirmed flaws of one kind.
     fn finding(&self, kind: FlawKind) -> Option<String> {
-        let confirmed = Vec::from_iter(self.flaws.iter().filter(|flaw| flaw.kind == kind && flaw.is_confirmed()));
+        let confirmed =
+            Vec::from_iter(self.flaws.iter().filter(|flaw| flaw.kind == kind && flaw.is_confirmed()));
         let problem = self.problem(kind, &confirmed)?;
         if kind == FlawKind::Crowded {
             return Some(format!("With {}: {problem} {SHARED_UPLINK}.", self.transport.title()));
@@ -292,7 +294,10 @@ impl<'a> HostMatrix<'a> {
         let why = if busy.is_empty() {
             String::from("The runs so far do not confirm that.")
         } else {
-            format!("That is not confirmed, because loopback on {} was slow too.", list(&Vec::from_iter(busy)))
+            format!(
+                "That is not confirmed, because loopback on {} was slow too.",
+                list(&Vec::from_iter(busy))
+            )
         };
         Some(format!("With {}: {} in some pairs. {why}", self.transport.title(), self.problem(kind, &flaws)?))
     }

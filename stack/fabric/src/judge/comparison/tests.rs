@@ -81,7 +81,8 @@ fn one_run_blames_no_host() {
     assert_eq!(HostMatrix::all(&report)[0].findings(), [""; 0]);
     assert_eq!(
         HostMatrix::all(&report)[0].suspicions(),
-        ["With udp: the latency rises from 200 to 800 us in some pairs. The runs so far do not confirm that."
+        [
+            "With udp: the latency rises from 200 to 800 us in some pairs. The runs so far do not confirm that."
         ]
     );
 }
