@@ -4,6 +4,7 @@
 mod draws;
 mod gate;
 mod made_up;
+mod repeats;
 
 use made_up::{FIRST_IPOIB, IpoibShape, MadeUpHosts, MadeUpPort};
 use serde_json::{Value, json};

@@ -78,11 +78,9 @@ fn a_rate_that_busy_processors_limit_is_undecided() {
     let before = changed(limited_link(), "stream", "answers_cpu_us", |_| 400.0);
     let folder =
         with_reports(&before, &changed(before.clone(), "stream", "megabytes_per_s", |rate| rate / 2.0));
-    folder.run(&format!("{COMPARE} --junit out.xml")).assert_success().assert_prints("UNDECIDED");
-    assert_eq!(folder.read("out.xml").matches("<skipped").count(), 2);
 
-    let strict = folder.run(&format!("{COMPARE} --strict --junit out.xml"));
-    strict.assert_exit(Exit::Untested).assert_prints("UNDECIDED");
+    folder.run(&format!("{COMPARE} --junit out.xml")).assert_exit(Exit::Untested).assert_prints("UNDECIDED");
+
     assert!(folder.read("out.xml").contains("<error message=\"UNDECIDED"));
 }
 
@@ -117,7 +115,7 @@ fn a_few_repeated_segments_of_long_messages_prove_no_loss_on_a_busy_machine() {
     before["transports"][0]["kind"] = "tcp".into();
     before["transports"][0]["cases"][0]["bytes"] = 8192.into();
     let now = changed(before.clone(), "ping-pong", "transport_retransmits", |_| 4.0);
-    with_reports(&before, &now).run(COMPARE).assert_success().assert_prints("UNDECIDED");
+    with_reports(&before, &now).run(COMPARE).assert_exit(Exit::Untested).assert_prints("UNDECIDED");
 }
 
 #[test]
@@ -241,4 +239,51 @@ fn a_baseline_without_a_matrix_names_the_pair_that_it_covers() {
         .run(COMPARE)
         .assert_success()
         .assert_prints("THE SAME as the baseline, in 3 of 3 key figures, for the pair of alpha and beta.");
+}
+
+/// Returns a report of four hosts from a busy machine, in which n3 sends at this share of its rate.
+fn four_hosts(share: f64) -> Value {
+    let mut report = stored("1.13");
+    for pair in report["transports"][1]["pairs"].as_array_mut().unwrap() {
+        let Some(sender) = pair["hosts"].as_array().unwrap().iter().position(|host| host == "n3") else {
+            continue;
+        };
+        for run in pair["runs"].as_array_mut().unwrap() {
+            let rate = &mut run["gigabits_per_s"][sender];
+            *rate = (rate.as_f64().unwrap() * share).into();
+        }
+    }
+    report
+}
+
+#[test]
+fn a_halved_link_fails_on_a_busy_machine() {
+    with_reports(&four_hosts(1.0), &four_hosts(0.5))
+        .run(COMPARE)
+        .assert_exit(Exit::Findings)
+        .assert_prints("It is worse on every link of n3.");
+}
+
+#[test]
+fn only_strict_fails_for_an_outlier_of_the_baseline() {
+    let folder = with_reports(&four_hosts(0.5), &four_hosts(0.5));
+
+    folder.run(COMPARE).assert_success();
+    folder
+        .run(&format!("{COMPARE} --strict"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("Host n3 is an outlier");
+}
+
+#[test]
+fn the_page_has_a_small_cell_for_each_pair_of_64_hosts() {
+    let mut report = stored("1.13");
+    report["hosts"] = Value::from_iter((1..=64).map(|number| format!("n{number}")));
+    let folder = with_reports(&Value::Null, &report);
+
+    folder.run("bench fabric --report now.json --html out.html").assert_success();
+
+    let page = folder.read("out.html");
+    assert_eq!(page.matches("</i>").count(), 2 * 64 * 64);
+    assert!(page.contains("aria-label=\"n1 to n2: 0.098 Gbit/s (98 %), "), "{page}");
 }

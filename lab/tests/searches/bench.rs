@@ -148,7 +148,8 @@ fn a_baseline_is_compared_if_both_have_runs_enough() {
     let (output, _) = bench(folder.path(), &compared);
     let text = all_output(&output);
     // The machine's load decides the verdict, and the exit code must follow it.
-    assert_eq!(output.status.code(), Some(text.contains("WORSE than the baseline").into()), "{text}");
+    let code = if text.contains("UNDECIDED") { 8 } else { text.contains("WORSE than the baseline").into() };
+    assert_eq!(output.status.code(), Some(code), "{text}");
     assert!(text.contains("Compared with the baseline") && text.contains("token rotation p50"), "{text}");
 
     // Emulated and real transports never share a table.

@@ -13,6 +13,7 @@ use super::progress::ProgressTracker;
 use super::repeats::{self, OpenMeasurement, Repeatable};
 use super::report::{FabricReport, LoadKind, MeasuredCase, RunFigures, TransportResults};
 use super::session::BenchSession;
+use super::streams::BULK_BYTES;
 use super::subject::BenchSubject;
 use super::{BenchObserver, BenchPlan};
 use crate::load::{OfferedLoad, PingPongLoad};
@@ -42,7 +43,7 @@ impl FabricReport {
         match what {
             Repeatable::Alone(_, PairProbe::Stream(_)) | Repeatable::Round(_) => {
                 let mtu = self.interface(row).map(|interface| interface.mtu);
-                plain(LoadKind::Stream, matrix::stream_bytes(socket_kind(row.kind), mtu))
+                plain(LoadKind::Stream, matrix::stream_bytes(socket_kind(row.kind, BULK_BYTES), mtu))
             }
             Repeatable::Alone(..) | Repeatable::Detection(_) | Repeatable::TimeoutSearch => {
                 plain(LoadKind::PingPong, PING_PONG.bytes)
@@ -69,12 +70,12 @@ impl FabricReport {
     }
 }
 
-/// Returns the transport over loopback that gives the same guarantees.
-fn socket_kind(kind: TransportKind) -> TransportKind {
-    if matches!(kind, TransportKind::Tcp | TransportKind::Rc) {
-        TransportKind::Tcp
-    } else {
-        TransportKind::Udp
+/// Returns the transport over loopback that is most alike. TCP would merge short messages, which RC sends one by one.
+fn socket_kind(kind: TransportKind, bytes: usize) -> TransportKind {
+    match kind {
+        TransportKind::Tcp => TransportKind::Tcp,
+        TransportKind::Rc if bytes >= BULK_BYTES => TransportKind::Tcp,
+        _ => TransportKind::Udp,
     }
 }
 
@@ -158,7 +159,7 @@ impl PlannedControl<'_> {
 
     /// Runs a small benchmark of its own on the host of a node.
     fn run_on(&self, node: NodeId) -> Result<RunFigures, Error> {
-        let subject = BenchSubject { kind: socket_kind(self.subject.kind), network: None, ..self.subject };
+        let subject = BenchSubject { kind: socket_kind(self.subject.kind, self.key.bytes), network: None, ..self.subject };
         let mut plan =
             BenchPlan { nodes: self.plan.nodes.select(&vec![node; self.nodes]), ..self.plan.clone() };
         plan.settings.nodes = self.nodes;

@@ -60,7 +60,12 @@ pub(super) enum HostEvidence {
     /// They were idle, and the link is real hardware.
     Idle,
     /// Each has run the same load over loopback.
-    Controls { hosts: Vec<HostControl>, is_busy: bool },
+    Controls {
+        hosts: Vec<HostControl>,
+        is_busy: bool,
+        /// Whether sockets have stood in for RDMA, which may need more of the processors than they do.
+        is_stand_in: bool,
+    },
     /// They may have been busy, and there is no control. The runs themselves may suggest that the processors set the pace.
     Unknown { points_to_processors: bool },
 }
@@ -168,10 +173,10 @@ impl CostTarget {
             HostEvidence::Idle => worse,
             HostEvidence::Unknown { points_to_processors: false } if is_far => worse,
             HostEvidence::Unknown { .. } => Judgement::plain(FabricChange::Undecided),
-            HostEvidence::Controls { hosts, is_busy } => {
+            HostEvidence::Controls { hosts, is_busy, is_stand_in } => {
                 let busy = hosts.iter().filter(|control| !self.clears(control, now));
                 let busy_hosts = Vec::from_iter(busy.map(|control| control.host.clone()));
-                if busy_hosts.is_empty() {
+                if busy_hosts.is_empty() && (is_far || !is_stand_in) {
                     worse
                 } else if *is_busy && self.keeps_fastest(now) {
                     // The link is as fast as ever, and the control shows where the other messages have waited.
@@ -209,10 +214,12 @@ fn is_far_above(limit: f64, costs: &[f64]) -> bool {
     best > limit && (best.is_infinite() || best * (best / usual) > limit)
 }
 
-/// Returns whether most runs come close to the good ones, so that their median shows the link and not other work.
-pub(super) fn has_settled(kind: CostKind, costs: &[f64]) -> bool {
+/// Returns whether most runs come close to the good ones, so that their median shows the link and not other work. Where
+/// the fastest messages are known, they are enough to judge by.
+pub(super) fn has_settled(kind: CostKind, runs: &FigureRuns) -> bool {
+    let costs = if runs.fastest.is_empty() { &runs.costs } else { &runs.fastest };
     let target = CostTarget { kind, usual: good_run(costs), fastest: None, tolerance: TOLERANCE };
-    median(costs.to_vec()).is_none_or(|usual| target.accepts(usual))
+    median(costs.clone()).is_none_or(|usual| target.accepts(usual))
 }
 
 #[cfg(test)]
@@ -235,7 +242,8 @@ mod tests {
     /// Returns the controls of an idle host `a`, and of a host `b` with these costs.
     fn controls(usual: f64, slowest: f64) -> HostEvidence {
         let host = |name: &str, usual, slowest| HostControl { host: name.to_owned(), usual, slowest };
-        HostEvidence::Controls { hosts: vec![host("a", 0.0, 0.0), host("b", usual, slowest)], is_busy: true }
+        let hosts = vec![host("a", 0.0, 0.0), host("b", usual, slowest)];
+        HostEvidence::Controls { hosts, is_busy: true, is_stand_in: false }
     }
 
     fn compare(kind: CostKind, before: &FigureRuns, now: &FigureRuns, evidence: &HostEvidence) -> Judgement {
@@ -259,6 +267,14 @@ mod tests {
 
         let undecided = from_100(&[50.0; 5], &controls(1.0 / 99.0, 0.0));
         assert_eq!((undecided.change, undecided.busy_hosts), (Undecided, vec![String::from("b")]));
+    }
+
+    #[test]
+    fn beside_a_control_of_another_transport_a_fall_must_also_exceed_the_scatter() {
+        let evidence = HostEvidence::Controls { hosts: Vec::new(), is_busy: true, is_stand_in: true };
+
+        assert_eq!(from_100(&[30.0, 40.0, 45.0, 60.0, 75.0], &evidence).change, Undecided);
+        assert_eq!(from_100(&[30.0, 48.0, 49.0, 50.0, 50.0], &evidence).change, Worse);
     }
 
     #[test]
@@ -291,7 +307,7 @@ mod tests {
 
     #[test]
     fn runs_have_settled_if_their_median_is_close_to_the_best() {
-        assert!(has_settled(TIME, &[100.0, 101.0, 120.0, 300.0, 400.0]));
-        assert!(!has_settled(TIME, &[100.0, 101.0, 130.0, 300.0, 400.0]));
+        assert!(has_settled(CostKind::Rate, &rates(&[100.0, 99.0, 81.0, 30.0, 20.0])));
+        assert!(!has_settled(CostKind::Rate, &rates(&[100.0, 99.0, 79.0, 30.0, 20.0])));
     }
 }

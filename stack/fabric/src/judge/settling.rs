@@ -1,6 +1,6 @@
 //! Finds the figures whose runs differ so much that they would make a weak baseline.
 
-use super::change::{CostKind, has_settled};
+use super::change::{CostKind, FigureRuns, has_settled};
 use super::key_figures::{KEY_FIGURES, KeyKind};
 use super::measured::{MeasuredTransport, pair_runs};
 use crate::bench::{FabricReport, OpenMeasurement, PairProbe, Repeatable};
@@ -24,13 +24,13 @@ impl UnsettledFigure {
     fn of_transport(measured: MeasuredTransport<'_>) -> Vec<Self> {
         let MeasuredTransport { report, row } = measured;
         let mut unsettled = Vec::new();
-        let mut check = |what, title: String, kind, costs: &[f64]| {
-            if !has_settled(kind, costs) {
+        let mut check = |what, title: String, kind, runs: &FigureRuns| {
+            if !has_settled(kind, runs) {
                 let measurement = OpenMeasurement { subject: row.subject(), what, needs_control: false };
                 unsettled.push(Self {
                     measurement,
                     title: format!("{}: {title}", row.full_title()),
-                    runs: costs.len(),
+                    runs: runs.costs.len(),
                 });
             }
         };
@@ -46,13 +46,13 @@ impl UnsettledFigure {
                     Repeatable::Alone(pair.hosts.clone(), probe),
                     title,
                     kind,
-                    &pair_runs(pair, probe).costs,
+                    &pair_runs(pair, probe),
                 );
             }
         }
         for key in KEY_FIGURES.iter().filter(|key| !matches!(key.kind, KeyKind::Loss { .. })) {
             for case in row.cases.iter().filter(|case| (key.is_measured_by)(case)) {
-                let costs = key.costs(case, &report.settings).costs;
+                let costs = key.costs(case, &report.settings);
                 check(Repeatable::Case(case.key()), key.title(case), key.cost_kind(measured), &costs);
             }
         }
@@ -62,7 +62,7 @@ impl UnsettledFigure {
                 Repeatable::Detection(times.how),
                 title,
                 CostKind::Time { resolution: 0.0 },
-                &times.runs_ms,
+                &FigureRuns { costs: times.runs_ms.clone(), fastest: Vec::new() },
             );
         }
         unsettled

@@ -1,5 +1,7 @@
 //! Tests of the comparison with a baseline and of the matrix, on reports whose figures are made up.
 
+mod repeats;
+
 use serde_json::json;
 
 use super::*;
