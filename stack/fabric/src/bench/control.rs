@@ -159,7 +159,11 @@ impl PlannedControl<'_> {
 
     /// Runs a small benchmark of its own on the host of a node.
     fn run_on(&self, node: NodeId) -> Result<RunFigures, Error> {
-        let subject = BenchSubject { kind: socket_kind(self.subject.kind, self.key.bytes), network: None, ..self.subject };
+        let subject = BenchSubject {
+            kind: socket_kind(self.subject.kind, self.key.bytes),
+            network: None,
+            ..self.subject
+        };
         let mut plan =
             BenchPlan { nodes: self.plan.nodes.select(&vec![node; self.nodes]), ..self.plan.clone() };
         plan.settings.nodes = self.nodes;

@@ -543,6 +543,7 @@ mod tests {
             (Value::Array(old), Value::Array(new)) => {
                 old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_in(old, new))
             }
+            (Value::Number(old), Value::Number(new)) => old.as_f64() == new.as_f64(),
             _ => old == new,
         }
     }

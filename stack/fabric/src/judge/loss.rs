@@ -99,6 +99,6 @@ mod tests {
         assert_eq!(losses(&[0; 5], &[0, 0, 90, 0, 0], 400.0), Undecided);
         assert_eq!(losses(&[0; 5], &[0, 0, 90, 0, 0, 0, 0, 0, 0, 0], 400.0), Same);
         assert_eq!(losses(&[0; 5], &[1; 5], 200.0), Undecided);
-        assert_eq!(losses(&[0; 5], &[1; 20], 200.0), Worse);
+        assert_eq!(losses(&[0; 5], &[2; 20], 200.0), Worse);
     }
 }

@@ -75,7 +75,11 @@ impl<'a> MeasuredTransport<'a> {
             Some(HostControl { host: control.host.clone(), usual, slowest })
         };
         match self.controls(what).and_then(|controls| controls.into_iter().map(host_control).collect()) {
-            Some(hosts) => HostEvidence::Controls { hosts, is_busy: busy_warning(self.report).is_some(), is_stand_in: self.row.kind.is_rdma() },
+            Some(hosts) => HostEvidence::Controls {
+                hosts,
+                is_busy: busy_warning(self.report).is_some(),
+                is_stand_in: self.row.kind.is_rdma(),
+            },
             None => HostEvidence::Unknown { points_to_processors },
         }
     }

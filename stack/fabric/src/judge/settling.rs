@@ -42,12 +42,7 @@ impl UnsettledFigure {
                 (PairProbe::Stream(0), CostKind::Rate, format!("bandwidth from {one} to {other}")),
                 (PairProbe::Stream(1), CostKind::Rate, format!("bandwidth from {other} to {one}")),
             ] {
-                check(
-                    Repeatable::Alone(pair.hosts.clone(), probe),
-                    title,
-                    kind,
-                    &pair_runs(pair, probe),
-                );
+                check(Repeatable::Alone(pair.hosts.clone(), probe), title, kind, &pair_runs(pair, probe));
             }
         }
         for key in KEY_FIGURES.iter().filter(|key| !matches!(key.kind, KeyKind::Loss { .. })) {
