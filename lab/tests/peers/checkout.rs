@@ -231,7 +231,8 @@ fn the_layout_of_older_releases_works() {
     let version = "#BEGIN_VERSION_GENERATION\n#END_VERSION_GENERATION\nassert RELEASE_VERSION";
     tree.write("fence/agents/pdu/fence_pdu.py", &agent(version));
     tree.write("fence/agents/pdu/Makefile.am", "TARGET = fence_pdu\nSYMTARGET = fence_apc\n");
-    tree.fencelab(&format!("test apc/rpdu-cli . {ONE_CASE} --verbose")).ends(0, "fence/agents/lib/fencing.py.py");
+    tree.fencelab(&format!("test apc/rpdu-cli . {ONE_CASE} --verbose"))
+        .ends(0, "fence/agents/lib/fencing.py.py");
 }
 
 #[test]

@@ -56,7 +56,8 @@ fn naming_the_system_is_the_workaround_for_a_bmc_with_several() {
 
 #[test]
 fn no_line_is_blamed_for_the_wrong_system_of_a_site_variant_either() {
-    let run = fence("openbmc/redfish-hypervisor", "fence_redfish", "--property no-false-off --action off --fault=");
+    let run =
+        fence("openbmc/redfish-hypervisor", "fence_redfish", "--property no-false-off --action off --fault=");
 
     unsafe_cause(&run);
     assert_eq!(run.findings()[0]["place"], Value::Null);

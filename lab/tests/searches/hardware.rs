@@ -54,7 +54,8 @@ fn the_whole_plan_decides_and_its_cases_are_counted_in_one_way() {
         let numbers = plan.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
         let cases = numbers.max().unwrap();
 
-        let text = rack.expect(&format!("{} --verbose", rack.plan(&options)), 0, "through bmc (hardware): SAFE.");
+        let text =
+            rack.expect(&format!("{} --verbose", rack.plan(&options)), 0, "through bmc (hardware): SAFE.");
 
         assert!(text.contains(&format!("{cases} of {cases} cases in the plan")), "{text}");
         assert_eq!(rack.read_json("report.json")["cases"], cases);

@@ -121,6 +121,7 @@ fn replay_charts(report: &FabricReport) -> Markup {
 fn key_table(comparison: &BaselineComparison) -> Markup {
     html! {
         h2 { "Compared with the baseline" }
+        p.faint { "The table shows medians. A time or a rate passes if its best run comes close to the baseline." }
         div.scroll { table {
             thead { tr { @for title in super::KEY_TITLES { th { (title) } } } }
             tbody { @for figure in &comparison.figures { tr {

@@ -71,7 +71,7 @@ fn answer(
 
     text += &matrix::terminal(report, pen, width);
     if let Some(table) = comparison.and_then(|comparison| compared(comparison, pen)) {
-        text += &table.section("Compared with the baseline", pen, width);
+        text += &table.section("Compared with the baseline (medians; the best run decides)", pen, width);
     }
     for (emulated, measured) in super::groups(report) {
         let Some(table) = replayed(report, &measured) else { continue };

@@ -129,7 +129,12 @@ pub(super) fn measure_alone(
     };
     let mut pair =
         RunningPair { plan: session.plan, nodes, subject, group: &mut session.group, linked: None };
-    match pair.repeat(probe, &mut results.alone) {
+    let repeated = pair.repeat(probe, &mut results.alone);
+    // This also notes how busy the hosts are by now.
+    if let Some(linked) = pair.linked {
+        session.report.record_link(subject, &linked);
+    }
+    match repeated {
         Ok(()) => Ok(()),
         Err(Error::Stopped) => Err(Error::Stopped),
         Err(error) => {

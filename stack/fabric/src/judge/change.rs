@@ -73,7 +73,7 @@ pub(super) enum HostEvidence {
 /// What a host has achieved over loopback, in the unit of the costs.
 pub(super) struct HostControl {
     pub(super) host: String,
-    /// The cost of a rate, or the median of a time.
+    /// The cost of a rate, or the time of a message that does not have to wait for a processor.
     pub(super) usual: f64,
     /// For a time, that of the slowest message, which shows how long the host keeps a node waiting.
     pub(super) slowest: f64,

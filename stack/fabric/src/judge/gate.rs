@@ -43,10 +43,9 @@ impl RepeatAdvisor for FabricGate<'_> {
     }
 
     fn typical_pair(&self, report: &FabricReport) -> Option<[String; 2]> {
-        let of_baseline =
-            self.baseline.and_then(FabricReport::pair_hosts).map(|hosts| hosts.map(String::from));
-        let of_baseline = of_baseline.filter(|hosts| hosts.iter().all(|host| report.hosts.contains(host)));
-        of_baseline.or_else(|| HostMatrix::typical_pair(report))
+        let Some(before) = self.baseline else { return HostMatrix::typical_pair(report) };
+        let hosts = before.pair_hosts()?.map(String::from);
+        hosts.iter().all(|host| report.hosts.contains(host)).then_some(hosts)
     }
 }
 

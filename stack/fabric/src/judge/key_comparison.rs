@@ -6,7 +6,7 @@ use super::change::{CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, Ju
 use super::evidence;
 use super::key_figures::{KeyFigure, KeyKind, losses};
 use super::loss::LossCount;
-use super::measured::{MeasuredTransport, Suspect, is_overworked, time_costs};
+use super::measured::{MeasuredTransport, Suspect, is_overworked};
 use super::wording::list;
 use super::{format_number, same_case};
 use crate::bench::{
@@ -84,7 +84,7 @@ impl<'a> ComparedTransport<'a> {
         let what = Repeatable::Case(case.key());
         let evidence = match key.kind {
             KeyKind::Time { distribution, .. } => {
-                measured.evidence(&what, false, |control| time_costs(control, distribution))
+                measured.evidence(&what, false, |control| measured.time_costs(control, distribution))
             }
             _ => measured.evidence(&what, !(waits_for_link(old_case) && waits_for_link(case)), |control| {
                 Some([key.cost(key.value(control, settings)?); 2])
@@ -125,7 +125,7 @@ impl<'a> ComparedTransport<'a> {
         let what = Repeatable::Detection(old.how);
         let evidence = self
             .measured()
-            .evidence(&what, false, |control| Some(time_costs(control, "latency")?.map(|us| us / 1e3)));
+            .evidence(&what, false, |control| Some(self.measured().time_costs(control, "latency")?.map(|us| us / 1e3)));
         let target = CostTarget::of_baseline(CostKind::Time { resolution: 0.0 }, &before)?;
 
         let title = format!("detection (node {})", old.how.name());

@@ -9,7 +9,7 @@ use crate::bench::{
     FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, Repeatable,
     TransportResults, median,
 };
-use crate::transport::TransportKind;
+use crate::transport::{TransportKind, WaitMode};
 
 /// A smaller rise of a time is no change if the message passes through the kernel, in microseconds. The kernel's own time
 /// differs by that much between two processors of one host.
@@ -97,8 +97,19 @@ impl<'a> MeasuredTransport<'a> {
         self.evidence(&what, points_to_processors, |control| match probe {
             _ if pair.repeats(probe) == 0 => None,
             PairProbe::Stream(_) => stream_costs(control),
-            _ => time_costs(control, "latency"),
+            _ => self.time_costs(control, "latency"),
         })
+    }
+
+    /// Returns the lowest time that a host can be trusted to reach, and the slowest time of its control, in microseconds.
+    pub(super) fn time_costs(self, control: &MeasuredCase, distribution: &str) -> Option<[f64; 2]> {
+        let is_ping_pong = control.load == LoadKind::PingPong;
+        let name = if is_ping_pong { "latency" } else { distribution };
+        let runs = Vec::from_iter(control.runs.iter().filter_map(|run| run.quantiles.get(name)));
+        // Two sleeping nodes get some messages through without any wait. A ring or a polling node may never be so lucky.
+        let has_undisturbed = is_ping_pong && self.row.waiting == WaitMode::Events;
+        let lowest = runs.iter().map(|it| if has_undisturbed { it.min } else { it.p50 });
+        Some([median(lowest.collect())?, median(runs.iter().map(|it| it.max).collect())?])
     }
 
     /// Compares its losses with earlier ones. `bytes` is the size of the messages.
@@ -154,13 +165,6 @@ impl<'a> MeasuredTransport<'a> {
 /// Returns whether a receiver with this load could not have worked much faster.
 pub(super) fn is_overworked(load: f64) -> bool {
     load * HEADROOM > 1.0
-}
-
-/// Returns the median and the slowest time of a control, in microseconds.
-pub(super) fn time_costs(control: &MeasuredCase, distribution: &str) -> Option<[f64; 2]> {
-    let name = if control.load == LoadKind::PingPong { "latency" } else { distribution };
-    let runs = Vec::from_iter(control.runs.iter().filter_map(|run| run.quantiles.get(name)));
-    Some([median(runs.iter().map(|it| it.p50).collect())?, median(runs.iter().map(|it| it.max).collect())?])
 }
 
 fn stream_costs(control: &MeasuredCase) -> Option<[f64; 2]> {

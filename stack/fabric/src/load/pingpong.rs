@@ -13,6 +13,8 @@ use crate::transport::{Destination, Error, NodeId, Transport, TransportCounters}
 
 /// The time after which an unanswered message counts as lost.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+/// After this many lost messages in a row, the link is taken for dead.
+const LOST_IN_A_ROW_MAX: u32 = 10;
 /// In a ping-pong with a time limit, the shortest wait for an answer before the next message is sent.
 const PATIENCE_MIN: Duration = Duration::from_millis(5);
 /// Fewer round trips cannot show a loss. To reach them, such a ping-pong may take this multiple of its time.
@@ -95,6 +97,7 @@ fn ask(
     let mut buffer = vec![0; load.bytes + 1];
     let mut start = Instant::now();
     let mut usage = ResourceUsage::now();
+    let mut lost_in_a_row = 0;
     for round in 0..load.warm_up + load.iterations {
         if control.is_stopped() {
             break;
@@ -107,6 +110,12 @@ fn ask(
         transport.send(Destination::Node(load.peer), &message)?;
         let is_answered = await_mark(transport, &mut buffer, &message)?;
         let round_trip = sent.elapsed();
+        lost_in_a_row = if is_answered { 0 } else { lost_in_a_row + 1 };
+        if lost_in_a_row == LOST_IN_A_ROW_MAX {
+            return Err(Error::Unfit(format!(
+                "no message was answered in {LOST_IN_A_ROW_MAX} tries; check the MTU of each link, and the firewalls"
+            )));
+        }
         if !is_answered {
             result.lost += 1;
         } else if round >= load.warm_up {
