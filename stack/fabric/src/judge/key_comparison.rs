@@ -123,9 +123,9 @@ impl<'a> ComparedTransport<'a> {
         let [before, now] =
             [old, new].map(|times| FigureRuns { costs: times.runs_ms.clone(), fastest: Vec::new() });
         let what = Repeatable::Detection(old.how);
-        let evidence = self
-            .measured()
-            .evidence(&what, false, |control| Some(self.measured().time_costs(control, "latency")?.map(|us| us / 1e3)));
+        let evidence = self.measured().evidence(&what, false, |control| {
+            Some(self.measured().time_costs(control, "latency")?.map(|us| us / 1e3))
+        });
         let target = CostTarget::of_baseline(CostKind::Time { resolution: 0.0 }, &before)?;
 
         let title = format!("detection (node {})", old.how.name());
