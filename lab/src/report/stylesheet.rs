@@ -142,8 +142,8 @@ footer { margin-top: 44px; color: var(--faint); font-size: 13px; }
   background: linear-gradient(90deg, var(--tone) var(--fill), var(--line) 0) bottom / 100% 6px no-repeat, var(--good-soft); }
 .matrix td.bad { --tone: var(--bad); color: var(--bad); background-color: var(--bad-soft); } .matrix td.empty { background: var(--soft); color: var(--faint); }
 .matrices .plate.wide { flex-basis: 100%; }
-.cells { display: grid; grid-template-columns: fit-content(14%) repeat(var(--hosts), minmax(0, 24px)); gap: 1px; font-size: 10px; line-height: 1; }
-.cells span { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; color: var(--faint); place-self: center end; max-width: 100%; }
+.cells { display: grid; grid-template-columns: max-content repeat(var(--hosts), minmax(0, 24px)); gap: 1px; font-size: 10px; line-height: 1; }
+.cells span { overflow: hidden; white-space: nowrap; text-overflow: ellipsis; color: var(--faint); place-self: center end; max-width: 12em; }
 .cells .from { padding-right: 4px; } .cells .to { writing-mode: vertical-rl; rotate: 180deg; max-height: 12em; place-self: end center; padding-top: 4px; }
 .cells i { aspect-ratio: 1; border-radius: 2px; background: var(--soft); }
 .cells i[role] { background: color-mix(in srgb, var(--good) calc(25% + var(--fill) * 0.75), var(--card)); } .cells i.bad { background: var(--bad); }

@@ -44,12 +44,7 @@ pub(crate) fn render(
         text += &format!("{}\n", wrap_untrusted(note, 0, width));
     }
 
-    text += &verdict(report, pen, width);
-    if let Some(comparison) = comparison {
-        let headline = wrap_untrusted(&comparison.headline(), 0, width);
-        text += &format!("\n{}\n", pen.paint(role(comparison.verdict), headline));
-    }
-    text
+    text + &verdict(report, pen, width)
 }
 
 /// Renders the answer, and the figures beside those of a baseline or a recording.
