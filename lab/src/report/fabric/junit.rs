@@ -7,7 +7,7 @@ use crate::report::junit_file::{self, case};
 use crate::terminal::harmless;
 
 pub(super) fn suite(comparison: &BaselineComparison) -> TestSuite {
-    let overall = if comparison.lacks_answer() { junit_file::error() } else { status(comparison.verdict) };
+    let overall = status(comparison.verdict);
     let text = format!("{} {}", comparison.headline(), comparison.reasons().join(" "));
 
     let mut suite = TestSuite::new("compared with the baseline");
@@ -29,7 +29,7 @@ pub(super) fn suite(comparison: &BaselineComparison) -> TestSuite {
 fn status(verdict: FabricChange) -> TestCaseStatus {
     match verdict {
         FabricChange::Worse => junit_file::failure(),
-        FabricChange::Undecided => TestCaseStatus::skipped(),
+        FabricChange::Undecided => junit_file::error(),
         FabricChange::Better | FabricChange::Same => TestCaseStatus::success(),
     }
 }

@@ -44,12 +44,7 @@ pub(crate) fn render(
         text += &format!("{}\n", wrap_untrusted(note, 0, width));
     }
 
-    text += &verdict(report, pen, width);
-    if let Some(comparison) = comparison {
-        let headline = wrap_untrusted(&comparison.headline(), 0, width);
-        text += &format!("\n{}\n", pen.paint(role(comparison.verdict), headline));
-    }
-    text
+    text + &verdict(report, pen, width)
 }
 
 /// Renders the answer, and the figures beside those of a baseline or a recording.
@@ -71,7 +66,7 @@ fn answer(
 
     text += &matrix::terminal(report, pen, width);
     if let Some(table) = comparison.and_then(|comparison| compared(comparison, pen)) {
-        text += &table.section("Compared with the baseline", pen, width);
+        text += &table.section("Compared with the baseline (medians; the best run decides)", pen, width);
     }
     for (emulated, measured) in super::groups(report) {
         let Some(table) = replayed(report, &measured) else { continue };
