@@ -1,8 +1,8 @@
 //! Renders the HTML page of `fencelab check`.
 
 use fencelab_check::{
-    CheckFinding, CheckReport, CheckVerdict, FencingRoute, NodeFenceability, NodeReport, RouteDevice,
-    Severity,
+    CheckFinding, CheckReport, CheckVerdict, FencingRoute, FixCommands, NodeFenceability, NodeReport,
+    RouteDevice, Severity,
 };
 use maud::{Markup, PreEscaped, html};
 
@@ -45,8 +45,9 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
     };
     let title = report.cluster.as_ref().map_or("Fencing".to_owned(), |name| format!("Fencing of {name}"));
     let answer = report.answer();
-    let (notes, findings): (Vec<_>, Vec<_>) =
-        report.findings.iter().partition(|finding| finding.severity == Severity::Note);
+    let findings =
+        Vec::from_iter(report.findings.iter().filter(|finding| finding.severity != Severity::Note));
+    let notes = Vec::from_iter(report.shown_notes());
     let body = html! {
         style { (PreEscaped(STYLE)) }
         (page::head(&title, &html! { "fencelab check of " (source) }, (verdict, &report.summary())))
@@ -55,6 +56,7 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
             p { b { "Why: " } (with_code(&answer.why)) }
             p { b { "Do: " } (with_code(&answer.advice)) }
         }
+        (plan(report))
         @if !findings.is_empty() { h2 { "Findings" } }
         @for finding in findings { (card(finding)) }
         (fencings::section(&report.fencings))
@@ -70,7 +72,7 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
         }
         @if let Some(probe) = &report.probe {
             h2 { "The real devices, asked from " (probe.from) }
-            ul { @for plug in &probe.plugs { li { b { (plug.device) } " for " (plug.nodes.join(", ")) ": " (plug.state) } } }
+            ul { @for plug in &probe.plugs { li { b { (plug.device) } " for " (plug.nodes.join(", ")) ": " (plug.summary()) } } }
         }
         @if !notes.is_empty() { h2 { "Notes" } }
         @for note in notes { (card(note)) }
@@ -84,16 +86,36 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
 
 fn card(finding: &CheckFinding) -> Markup {
     let look = if finding.accepted { "plain" } else { severity_class(finding.severity) };
-    let fix = &finding.fix;
     html! {
         details.card.(look) open[!finding.is_common()] {
             summary { span.pill.(look) { (finding.label()) } h3 { (finding.kind.name()) } }
             p { (with_code(&finding.reason)) }
-            @if !fix.pcs.is_empty() { (page::copyable("fix", &fix.pcs.join("\n"))) }
-            @if !fix.crm.is_empty() && fix.crm != fix.pcs {
-                h4 { "With crmsh" }
-                (page::copyable("fix", &fix.crm.join("\n")))
-            }
+            @if finding.severity == Severity::Note { (commands(&finding.fix)) }
+        }
+    }
+}
+
+fn plan(report: &CheckReport) -> Markup {
+    let (plan, decisions) = (&report.plan, report.shown_decisions());
+    html! {
+        @if !decisions.is_empty() {
+            h2 { "Decide or supply first" }
+            ul { @for decision in decisions { li { (with_code(decision)) } } }
+        }
+        @if let Some(claim) = plan.claim() {
+            h2 { "Plan" }
+            p { (claim) @if let Some(request) = plan.request() { " " b { (request) } } }
+            (commands(&plan.commands))
+        }
+    }
+}
+
+fn commands(commands: &FixCommands) -> Markup {
+    html! {
+        @if !commands.pcs.is_empty() { (page::copyable("fix", &commands.pcs.join("\n"))) }
+        @if !commands.crm.is_empty() {
+            h4 { "With crmsh" }
+            (page::copyable("fix", &commands.crm.join("\n")))
         }
     }
 }
@@ -142,6 +164,7 @@ fn label(class: &str, y: usize, characters: usize, text: &str) -> Markup {
 
 fn node_box(node: &NodeReport, longest: u64) -> Markup {
     let (look, state) = match node.fenceable {
+        NodeFenceability::Yes if node.others_keep_quorum == Some(false) => ("bad", "its loss ends quorum"),
         NodeFenceability::Yes => ("good", "can be fenced"),
         NodeFenceability::No => ("bad", "cannot be fenced"),
         NodeFenceability::Unknown => ("odd", "unknown"),

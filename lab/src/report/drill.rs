@@ -51,7 +51,7 @@ fn basis(report: &DrillReport) -> Vec<String> {
         let devices = String::from_iter(report.emulated.iter().map(|device| format!("{device}; ")));
         lines.push(format!("Real: {}. Emulated: {devices}all services.", report.real.join(", ")));
     }
-    lines.extend(report.remarks.iter().cloned());
+    lines.extend(report.remarks.iter().filter(|remark| !report.conditions.contains(remark)).cloned());
     lines.extend(report.logs.iter().map(|folder| format!("The logs of the nodes are in {folder}.")));
     lines
 }
@@ -61,8 +61,12 @@ pub(crate) fn text(report: &DrillReport) -> String {
     let headline = format!("{}: {}. {}", cluster_name(report), report.label(), report.answer.what);
     let mut text =
         String::from_iter(comparison(report).iter().chain([&headline]).map(|line| wrap(line, 0) + "\n"));
+    for condition in &report.conditions {
+        let _ = writeln!(text, "  - {}", wrap(condition, 4));
+    }
     if let Some(advice) = &report.answer.advice {
-        let _ = writeln!(text, "Do:  {}", advice.replace('\n', "\n     "));
+        let lines = advice.lines().map(|line| if is_command(line) { line.to_owned() } else { wrap(line, 5) });
+        let _ = writeln!(text, "Do:  {}", Vec::from_iter(lines).join("\n     "));
     }
 
     text += &services::text(&report.services);
@@ -107,15 +111,8 @@ pub(crate) fn html(report: &DrillReport) -> String {
         div.card.(look) {
             @if let Some(comparison) = comparison(report) { p { b { (comparison) } } }
             h3 { (with_code(&report.answer.what)) }
-            @match &report.answer.advice {
-                Some(advice) if advice.lines().all(is_command) => { (page::copyable("fix", advice)) }
-                Some(advice) => {
-                    @for line in advice.lines() {
-                        @if is_command(line) { (page::copyable("fix", line)) } @else { p { b { "Do: " } (with_code(line)) } }
-                    }
-                }
-                None => {}
-            }
+            @if !report.conditions.is_empty() { ul { @for condition in &report.conditions { li { (with_code(condition)) } } } }
+            (advice(report.answer.advice.as_deref().unwrap_or_default()))
         }
         (services::html(&report.services))
         @for scenario in scenarios { (scenario_card(scenario, &report.nodes)) }
@@ -127,8 +124,19 @@ pub(crate) fn html(report: &DrillReport) -> String {
     page::render(&title, body)
 }
 
+/// Renders advice, with one button for each run of commands.
+fn advice(text: &str) -> Markup {
+    let lines = Vec::from_iter(text.lines());
+    html! {
+        @for part in lines.chunk_by(|left, right| is_command(left) && is_command(right)) {
+            @if is_command(part[0]) { (page::copyable("fix", &part.join("\n"))) }
+            @else { p { b { "Do: " } (with_code(part[0])) } }
+        }
+    }
+}
+
 fn is_command(line: &str) -> bool {
-    line.starts_with("pcs ") || line.starts_with("crm ")
+    ["pcs ", "crm ", "cibadmin "].iter().any(|program| line.starts_with(program))
 }
 
 fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {

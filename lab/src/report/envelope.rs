@@ -52,10 +52,10 @@ impl ReportKind {
             Self::Compare => "1.3",
             Self::BenchAgent => "1.2",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,
-            Self::Drill => "1.3",
+            Self::Drill => "1.4",
             Self::Replay => "1.2",
-            Self::Ocf => "1.1",
-            Self::Check | Self::Verify => "1.0",
+            Self::Check | Self::Ocf => "1.1",
+            Self::Verify => "1.0",
         }
     }
 

@@ -16,7 +16,7 @@ use fencelab_exec::library;
 use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
 
-pub(super) use self::rehearsal::find_models;
+pub(super) use self::rehearsal::{find_models, rehearse};
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::check as page;
@@ -75,7 +75,8 @@ struct JsonReport<'a> {
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     args.json.iter().chain(&args.html).try_for_each(|path| output::check_writable(path, true))?;
     let source = source_of(&args.files);
-    let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
+    let mut input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
+    input.accepted.clone_from(&args.accept);
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
     // A program can have only one such folder, so all runs of agents share it. The first is that for the metadata.

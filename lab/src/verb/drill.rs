@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use fencelab_check::{CheckInput, CheckReport, ClusterWiring};
+use fencelab_check::{CheckInput, CheckReport, ClusterWiring, Rehearser};
 use fencelab_devices::fault::Fault;
 use fencelab_drill::{
     Cable, Drill, DrillError, DrillReport, DrillRequest, DrillVerdict, EventKind, ModelChoice,
@@ -22,6 +22,7 @@ use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::drill as pages;
 use crate::report::envelope::{Envelope, ReportKind};
+use crate::scratch::ScratchFolder;
 use crate::{output, signals};
 
 /// The folder in which each drill gets a folder for its logs.
@@ -52,6 +53,9 @@ pub(crate) struct DrillArgs {
     /// Run each scenario N times. By default, a split of two nodes runs 4 times and every other scenario once. With 0, only show the scheduler's prediction.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000))]
     runs: Option<u16>,
+    /// Declare that these services, groups or clones belong to their node, such as a local mount. They may stay down when that node is lost.
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',')]
+    node_local: Vec<String>,
     /// Inject a fault into one fence device or all of them when the event starts, for example 'bmc1=not-done@off'.
     #[arg(long, value_name = "[RESOURCE=]EXPR")]
     fault: Vec<String>,
@@ -110,15 +114,20 @@ pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
     let baseline = args.baseline.as_deref().map(pages::read).transpose()?;
     let source = check::source_of(&args.files);
     let input = check::read_files(&args.files, None, &source).or_exit(ExitKind::Input)?;
-    let (wiring, check) =
-        read_wiring(input).with_context(|| format!("cannot drill {source}")).or_exit(ExitKind::Input)?;
+    let (corpus, stop) = (args.corpus.all()?, StopHandle::default());
+    signals::ask_to_stop(stop.clone())?;
+    let _scratch = ScratchFolder::start();
+    let rehearse: &Rehearser<'_> = &|calls| check::rehearse(&corpus, calls, &stop);
+    let (wiring, check) = read_wiring(input, Some(rehearse))
+        .with_context(|| format!("cannot drill {source}"))
+        .or_exit(ExitKind::Input)?;
 
     let options = setup_options(args, &wiring)?;
     let request = request(args, &wiring, baseline.as_ref())?;
-    let mut report = play(&Drill::new(wiring, check, &options)?, &request)?;
+    let mut report = play(&Drill::new(wiring, check, &options)?, &request, &stop)?;
     if report.verdict == DrillVerdict::Survives && !args.event.is_empty() {
         let events = Vec::from_iter(args.event.iter().map(|event| event.name())).join(", ");
-        report.answer.what += &format!(" Only these events were run: {events}.");
+        report.conditions.insert(0, format!("Only these events were run: {events}."));
     }
     report.regressions = baseline.map(|baseline| fencelab_drill::compare(&baseline, &report));
 
@@ -127,8 +136,11 @@ pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
 }
 
 /// Checks a configuration, and finds out which outlet powers which node.
-pub(crate) fn read_wiring(input: CheckInput) -> anyhow::Result<(ClusterWiring, CheckReport)> {
-    Ok(fencelab_check::read_wiring(input, &check::describe_agent, &jiff::Zoned::now())?)
+pub(crate) fn read_wiring(
+    input: CheckInput,
+    rehearse: Option<&Rehearser<'_>>,
+) -> anyhow::Result<(ClusterWiring, CheckReport)> {
+    Ok(fencelab_check::read_wiring(input, &check::describe_agent, rehearse, &jiff::Zoned::now())?)
 }
 
 /// Returns the options for a cluster on this machine, with our own programs where they are asked for.
@@ -206,6 +218,7 @@ fn request(
     Ok(DrillRequest {
         choice,
         faults,
+        node_local: args.node_local.clone(),
         jobs: args.jobs.map(usize::from),
         logs: log_folder(args.logs.as_deref())?,
     })
@@ -225,13 +238,11 @@ fn log_folder(named: Option<&Path>) -> Result<PathBuf, VerbError> {
     Ok(folder.to_owned())
 }
 
-fn play(drill: &Drill, request: &DrillRequest) -> Result<DrillReport, VerbError> {
-    let stop = StopHandle::default();
-    signals::ask_to_stop(stop.clone())?;
+fn play(drill: &Drill, request: &DrillRequest, stop: &StopHandle) -> Result<DrillReport, VerbError> {
     signals::raise_file_limit();
 
     let bar = DrillProgressBar::start();
-    let result = fencelab_drill::run_drill(drill, request, &stop, &|progress| bar.show(progress));
+    let result = fencelab_drill::run_drill(drill, request, stop, &|progress| bar.show(progress));
     bar.finish();
     match result {
         Err(DrillError::Machine(reason)) => Err(VerbError::new(

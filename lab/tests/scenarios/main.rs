@@ -154,7 +154,9 @@ fn a_sound_cluster_survives_a_hang_and_its_nodes_reach_nothing_real() {
     let (code, text, report, folder) = drill.finish();
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("alder is fenced after") && text.contains("db runs on birch after"), "{text}");
-    assert!(text.lines().next().unwrap().contains("SURVIVES. Without a complete corosync.conf"), "{text}");
+    let conditions = report["conditions"].to_string();
+    assert!(text.contains("SURVIVES") && text.contains("Without a complete corosync.conf"), "{text}");
+    assert!(conditions.contains("in any order") && conditions.contains("Only these events"), "{text}");
     let cells = &report["services"][0]["losses"];
     assert_eq!(
         [&cells[0]["fate"], &cells[0]["evidence"], &cells[1]["evidence"]],
@@ -216,11 +218,27 @@ fn the_worst_case_of_a_random_delay_fails_and_has_its_chance() {
 
     let (code, text, report, _folder) = drill.finish();
     assert_eq!(code, Some(1), "{text}");
-    assert!(report["answer"]["what"].as_str().unwrap().contains("The chance of that is 1 in 60."), "{text}");
+    assert!(report["answer"]["what"].as_str().unwrap().contains("the chance of that is 1 in 60."), "{text}");
     assert_eq!(
         report["answer"]["advice"],
         "pcs stonith update pdu 'pcmk_delay_base=alder:15s;birch:0s' pcmk_delay_max="
     );
+}
+
+#[test]
+fn a_vcenter_with_uuids_fences_and_a_local_mount_may_stay_down() {
+    let cluster = "pcs cluster setup grove alder birch\npcs resource create mount ocf:heartbeat:Filesystem\n\
+        pcs constraint location mount avoids alder\n\
+        pcs stonith create vcenter fence_vmware_soap ip=192.0.2.100 ssl_insecure=1 username=fence password=example \
+        'pcmk_host_map=alder:42110000-aaaa-bbbb-cccc-000000000001;birch:42110000-aaaa-bbbb-cccc-000000000002' \
+        'pcmk_delay_base=alder:10s;birch:0s'\n";
+    let drill = RunningDrill::start(cluster, "", "--event hang --node birch --node-local mount");
+
+    let (code, text, report, _folder) = drill.finish();
+    assert_eq!(code, Some(0), "{text}");
+    assert_eq!(report["scenarios"][0]["runs"][0]["went_off"], serde_json::json!(["birch"]));
+    assert_eq!(report["services"][0]["losses"][1]["fate"], "down-with-node");
+    assert!(report["conditions"].to_string().contains("the plugs of vcenter"), "{text}");
 }
 
 #[test]

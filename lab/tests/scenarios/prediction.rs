@@ -17,10 +17,15 @@ property cib-bootstrap-options: stonith-enabled=true
 
 /// Returns the report for the cluster with further statements.
 fn predict(more: &str) -> Value {
+    predict_with(more, &[])
+}
+
+fn predict_with(more: &str, options: &[&str]) -> Value {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("cluster.txt"), [IN_CLOUD, more].concat()).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_fencelab"));
-    let output = command.args(["drill", "cluster.txt", "--json"]).current_dir(&folder).output().unwrap();
+    let output =
+        command.args(["drill", "cluster.txt", "--json"]).args(options).current_dir(&folder).output().unwrap();
 
     assert_eq!(output.status.code(), Some(8), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()
@@ -77,4 +82,69 @@ fn a_service_that_waits_for_a_disabled_one_is_listed_and_is_no_difference() {
 
     assert_eq!(table(&report), ["db running moves keeps-running", "web not-started", "disk disabled"]);
     assert_eq!(report["differences"], serde_json::json!([]));
+}
+
+#[test]
+fn an_attribute_of_an_unknown_agent_is_a_condition() {
+    let report = predict(
+        "primitive health ocf:vendor:health\nclone healths health\n\
+         location db-healthy db rule -inf: not_defined fabric or fabric lte 0\n",
+    );
+
+    assert_eq!(table(&report)[0], "db running moves keeps-running");
+    assert!(report["conditions"].to_string().contains("node attribute fabric"), "{report:#}");
+    assert_eq!(report["differences"], serde_json::json!([]));
+}
+
+#[test]
+fn a_pinned_service_names_the_option_that_declares_it() {
+    let pin = "location db-only-on-alder db -inf: birch\n";
+
+    let report = predict(pin);
+    assert!(
+        advice(&report).contains("`--node-local db`") && !advice(&report).contains("delete"),
+        "{report:#}"
+    );
+
+    assert_eq!(
+        table(&predict_with(pin, &["--node-local", "db"]))[0],
+        "db running down-with-node keeps-running"
+    );
+}
+
+#[test]
+fn the_table_knows_whose_loss_ends_quorum() {
+    let report = predict(
+        "quorum {\nprovider: corosync_votequorum\nauto_tie_breaker: 1\n}\n\
+         nodelist {\nnode {\nnodeid: 1\nname: alder\n}\nnode {\nnodeid: 2\nname: birch\n}\n}\n",
+    );
+
+    assert_eq!(table(&report)[0], "db running stays-down keeps-running");
+    assert!(report["answer"]["what"].as_str().unwrap().contains("loss of quorum"), "{report:#}");
+}
+
+#[test]
+fn a_pasted_failure_is_applied_or_named() {
+    let failure = |key: &str| {
+        predict(&format!(
+            "Failed Resource Actions:\n  * {key} on birch 'error' (1): call=21, status='complete'\n"
+        ))
+    };
+
+    assert_eq!(table(&failure("db_start_0"))[0], "db running stays-down keeps-running");
+    assert!(failure("web_monitor_10000")["differences"].to_string().contains("web on birch (monitor)"));
+}
+
+#[test]
+fn a_remote_node_is_named_as_left_out() {
+    let report = predict("primitive far ocf:pacemaker:remote params server=192.0.2.7\n");
+
+    assert!(report["differences"].to_string().contains("remote node far"), "{report:#}");
+}
+
+#[test]
+fn a_loop_of_orders_has_a_reason() {
+    let report = predict("order first Mandatory: db web\norder second Mandatory: web db\n");
+
+    assert!(report["differences"].to_string().contains("invalid transition"), "{report:#}");
 }

@@ -1,12 +1,12 @@
 //! Finds the cause of a failed scenario, and says what to do.
 //!
 //! Only the scheduler may say why a service stays down. For other problems, it looks at the settings of the service and
-//! of the race, at the findings of `check` for the configuration, and then at those for the run's logs.
+//! of the race, at the findings of `check` for the configuration, and then at those for the run's logs. The commands for
+//! a finding are not here, because each answer ends with the whole plan of `check`.
 
 use std::path::Path;
 
-use fencelab_base::shell::shell_quote;
-use fencelab_check::{CheckFinding, ClusterTool, FindingKind as Kind, InputReader, Severity};
+use fencelab_check::{CheckFinding, FindingKind as Kind, InputReader, RepairPlan, Severity};
 
 use crate::state::ClusterState;
 use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
@@ -26,6 +26,8 @@ fn effects_of(kind: Kind) -> &'static [ProblemKind] {
         Kind::SbdSetting => &[RunsTwice, FalseFencing, NobodySurvives, WrongNodeOff, NotFenced],
         Kind::FenceRace => &[NobodySurvives],
         Kind::FenceLoop => &[NobodySurvives, WrongNodeOff, FenceLoop],
+        // A dummy starts in any order.
+        Kind::UnboundMount => &[],
         Kind::NoQuorum
         | Kind::UnfenceableNode
         | Kind::UnknownNode
@@ -66,7 +68,13 @@ fn effects_of(kind: Kind) -> &'static [ProblemKind] {
     }
 }
 
-/// Returns the cause of a failure as sentences with a blank before them, and the advice.
+/// Returns the plan that ends the advice. A race that was lost despite a random delay adds a fixed head start to it.
+pub(crate) fn plan_after<'a>(setup: &'a DrillSetup, failed: Option<&ScenarioReport>) -> &'a RepairPlan {
+    let has_lost_race = failed.is_some_and(|failed| from_random_delay(setup, failed).is_some());
+    setup.race.as_ref().filter(|_| has_lost_race).map_or(&setup.check.plan, |race| &race.plan)
+}
+
+/// Returns the cause of a failure as the rest of the headline, and the advice that the plan lacks.
 pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs: &Path) -> DrillAnswer {
     let run = &failed.runs[0];
     let problem = run.gravest_problem().unwrap_or(ProblemKind::ServiceDown);
@@ -76,12 +84,11 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
     if let Some(answer) = from_stop_policy(setup, failed).or_else(|| from_requires(setup, run)) {
         return answer;
     }
-    if let Some(answer) = from_random_delay(setup, failed).filter(|_| problem == ProblemKind::NobodySurvives)
-    {
+    if let Some(answer) = from_random_delay(setup, failed) {
         return answer;
     }
     if let Some(finding) = find_finding(setup, failed, problem) {
-        return advise(fix_of(finding, setup.tool));
+        return DrillAnswer { what: format!(". {}", finding.brief()), advice: None };
     }
 
     let has_only_watchdog = setup.blueprint.devices.is_empty() && setup.disk_watchdog_seconds.is_none();
@@ -95,35 +102,40 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
             advise("Check that the plugs in the configuration match the real cabling.")
         }
         _ if failed.scenario.leaves_no_route(setup) => advise("Add a second fencing level, such as a PDU."),
-        _ => from_logs(&logs.join(&run.logs)).unwrap_or_default(),
-    }
-}
-
-/// Returns the commands that correct a finding, or else its sentences.
-pub(crate) fn fix_of(finding: &CheckFinding, tool: ClusterTool) -> String {
-    match finding.fix.for_tool(tool) {
-        [] => finding.reason.clone(),
-        commands => commands.join("\n"),
+        _ => from_logs(&logs.join(&run.logs)).unwrap_or(DrillAnswer { what: ".".to_owned(), advice: None }),
     }
 }
 
 fn advise(advice: impl Into<String>) -> DrillAnswer {
-    DrillAnswer { what: String::new(), advice: Some(advice.into()) }
+    DrillAnswer { what: ".".to_owned(), advice: Some(advice.into()) }
 }
 
 fn from_scheduler(setup: &DrillSetup, run: &RunReport) -> DrillAnswer {
-    match run.outcome.went_off.first().and_then(|lost| setup.forecast.stranded.get(lost)) {
+    let stranding = run.outcome.went_off.first().and_then(|lost| setup.forecast.stranded.get(lost));
+    let (what, advice) = match stranding {
         Some(stranding) if !stranding.cause().is_empty() => {
-            DrillAnswer { what: stranding.cause(), advice: stranding.advice(setup.tool) }
+            (format!("{}.", stranding.cause()), stranding.advice(setup.tool))
         }
-        _ => DrillAnswer {
-            what: " Pacemaker's scheduler shows no cause in the configuration.".to_owned(),
-            advice: Some(format!(
+        _ => (
+            ". Pacemaker's scheduler shows no cause in the configuration.".to_owned(),
+            Some(format!(
                 "Read the pacemaker.log of the surviving nodes, in the folder {} of the logs.",
                 run.logs
             )),
-        },
+        ),
+    };
+    DrillAnswer { what, advice: join_advice(advice.into_iter().chain(setup.forecast.node_local_advice())) }
+}
+
+/// Joins pieces of advice, and says each line once.
+pub(crate) fn join_advice(pieces: impl IntoIterator<Item = String>) -> Option<String> {
+    let mut lines = Vec::new();
+    for line in Vec::from_iter(pieces).iter().flat_map(|piece| piece.lines()) {
+        if !lines.iter().any(|known| known == line) {
+            lines.push(line.to_owned());
+        }
     }
+    (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
 /// Explains a service that has run twice, and that is told not to wait for fencing.
@@ -134,26 +146,24 @@ fn from_requires(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
         setup.services.iter().find(|service| state.runs_too_often(service))
     })?;
 
-    let (id, requires) = (shell_quote(&service.id), service.requires.as_ref()?);
+    let (id, requires) = (&service.id, service.requires.as_ref()?);
     Some(DrillAnswer {
         what: format!(
-            " The cause is requires={requires}, which lets {id} start before a lost node is fenced."
+            ". The cause is requires={requires}, which lets {id} start before a lost node is fenced."
         ),
-        advice: Some(match setup.tool {
-            ClusterTool::Pcs => format!("pcs resource meta {id} requires=fencing"),
-            ClusterTool::Crmsh => format!("crm resource meta {id} set requires fencing"),
-        }),
+        advice: Some(format!("Set the meta attribute requires=fencing on {id}.")),
     })
 }
 
 /// Explains a race that was lost with the worst draw of its random delays.
 fn from_random_delay(setup: &DrillSetup, failed: &ScenarioReport) -> Option<DrillAnswer> {
     let worst = setup.worst_race.as_ref().filter(|_| failed.scenario.is_race(setup))?;
-    let advice = match setup.race.as_ref()?.fix.for_tool(setup.tool) {
-        [] => HEAD_START.to_owned(),
-        commands => commands.join("\n"),
-    };
-    Some(DrillAnswer { what: format!(" {}", worst.describe()), advice: Some(advice) })
+    let race =
+        setup.race.as_ref().filter(|_| failed.gravest_problem() == Some(ProblemKind::NobodySurvives))?;
+    Some(DrillAnswer {
+        what: format!(". {}", worst.describe()),
+        advice: race.plan.is_empty().then(|| HEAD_START.to_owned()),
+    })
 }
 
 /// Explains a failed stop after which Pacemaker is told not to fence.
@@ -163,7 +173,7 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
     let service = before.service_to_fail(&failed.scenario.node, &setup.services)?;
     let policy = service.stop_on_fail.as_ref().filter(|_| failed.scenario.event == EventKind::StopFails)?;
     Some(DrillAnswer {
-        what: format!(" The cause is on-fail={policy} on the stop operation of {}.", service.id),
+        what: format!(". The cause is on-fail={policy} on the stop operation of {}.", service.id),
         advice: Some(format!(
             "Set on-fail=fence on the stop operation of {}, and keep its timeout.",
             service.id
@@ -202,5 +212,5 @@ fn from_logs(folder: &Path) -> Option<DrillAnswer> {
     report.fencings.iter().find(|fencing| !fencing.causes.is_empty())?;
 
     let answer = report.answer();
-    Some(DrillAnswer { what: format!(" {}", answer.why), advice: Some(answer.advice) })
+    Some(advise(format!("{} {}", answer.why, answer.advice)))
 }

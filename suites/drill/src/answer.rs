@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use fencelab_base::shell::shell_quote;
-use fencelab_check::Severity;
+use fencelab_check::{CheckFinding, RepairPlan, Severity};
 
-use crate::advice::{explain_failure, fix_of};
+use crate::advice::{explain_failure, join_advice, plan_after};
 use crate::confirmation::confirm;
 use crate::difference::Difference;
 use crate::setup::GivenCluster;
@@ -21,6 +21,8 @@ const WITHOUT_DEVICE: &str = "Test the real devices with `fencelab check --probe
     by hand. To drill the rest, pass a copy of the CIB without that device, or \
     with a fence_ipmilan for each node in its place.";
 
+const ANY_ORDER: &str = "The services were dummies, which start at once and in any order, so a missing order constraint does not show.";
+
 impl DrillReport {
     /// Returns the report of a cluster of which no scenario was played. It has what the scheduler predicts.
     pub(crate) fn not_drilled(given: &GivenCluster, setup: Option<&DrillSetup>, reason: &DrillError) -> Self {
@@ -29,25 +31,28 @@ impl DrillReport {
         let has_fault = matches!(reason, DrillError::Unhealthy(_)) || check_error(given).is_some();
         let prediction =
             describe_prediction(given).filter(|_| !has_fault || !given.forecast.stranded.is_empty());
-        let mut sentences = Vec::from_iter(prediction);
-        sentences.push(format!("Nothing was run: {reason}."));
+        let finding = check_error(given).map(|error| error.brief().to_owned());
+        let sentences = prediction.or(finding).into_iter().chain([format!("Nothing was run: {reason}.")]);
 
         let mut advice =
             Vec::from_iter(given.forecast.stranded.values().filter_map(|it| it.advice(given.tool)));
-        if let Some(error) = check_error(given) {
-            sentences.push(error.what);
-            advice.extend(error.advice);
-        }
-        let differences = all_differences(given, setup, &[]);
-        match &differences[..] {
-            [only] => sentences.push(only.what.clone()),
-            all => sentences.extend(mention(all)),
-        }
-        advice.extend(differences.into_iter().filter_map(|difference| difference.advice));
+        advice.extend(given.forecast.node_local_advice());
+        advice.extend(
+            all_differences(given, setup, &[]).into_iter().filter_map(|difference| difference.advice),
+        );
         advice.extend(matches!(reason, DrillError::NoDevice(_)).then(|| WITHOUT_DEVICE.to_owned()));
 
-        report.answer = DrillAnswer { what: sentences.join(" "), advice: join_advice(advice) };
+        let answer = DrillAnswer { what: Vec::from_iter(sentences).join(" "), advice: join_advice(advice) };
+        report.set_answer(answer, &given.check.plan, given);
         report
+    }
+
+    /// Sets the answer, and ends its advice with a plan.
+    fn set_answer(&mut self, answer: DrillAnswer, plan: &RepairPlan, given: &GivenCluster) {
+        let lines = Vec::from_iter(answer.advice.into_iter().chain(plan.lines(given.tool)));
+        self.answer =
+            DrillAnswer { what: answer.what, advice: (!lines.is_empty()).then(|| lines.join("\n")) };
+        self.plan = plan.clone();
     }
 
     /// Returns the report of these scenarios.
@@ -58,15 +63,21 @@ impl DrillReport {
         logs: &Path,
     ) -> Self {
         let mut report = Self::without_answer(given, Some(setup), &scenarios);
-        (report.verdict, report.answer) = conclude(given, setup, &scenarios, logs);
+        let (verdict, answer) = conclude(given, setup, &scenarios, logs);
+        report.verdict = verdict;
+        report.set_answer(answer, plan_after(setup, gravest_failure(&scenarios)), given);
+        report.conditions.extend(unbroken_nodes(setup, &scenarios));
+        report.conditions.push(ANY_ORDER.to_owned());
         confirm(&mut report.services, &setup.services, &scenarios);
 
         report.remarks.extend(setup.remarks.iter().cloned());
         if scenarios.iter().any(|it| it.scenario.is_race(setup) && it.verdict != ScenarioVerdict::Failed) {
             report.remarks.extend(setup.worst_race.as_ref().map(|race| race.describe()));
         }
+        if scenarios.iter().any(|it| it.scenario.is_race(setup)) {
+            report.remarks.extend(setup.worst_race.as_ref().and_then(|race| race.describe_near()));
+        }
         report.remarks.extend(scenarios.iter().flat_map(describe_discarded));
-        report.remarks.extend(unbroken_nodes(setup, &scenarios));
         report.scenarios = scenarios;
         report
     }
@@ -78,8 +89,13 @@ impl DrillReport {
     ) -> Self {
         let differences =
             Vec::from_iter(all_differences(given, setup, scenarios).into_iter().map(|it| it.what));
-        let mut remarks = [&differences[..], &given.remarks].concat();
-        remarks.extend(setup.iter().flat_map(|setup| &setup.assumptions).cloned());
+        let mut conditions = [&differences[..], &given.assumptions].concat();
+        conditions.extend(setup.iter().flat_map(|setup| &setup.assumptions).cloned());
+        if setup.is_none() && !given.has_quorum_rules {
+            conditions.push(
+                "Without corosync.conf, the table assumes that the other nodes keep quorum.".to_owned(),
+            );
+        }
         Self {
             answer: DrillAnswer::default(),
             verdict: DrillVerdict::NotDrilled,
@@ -93,7 +109,9 @@ impl DrillReport {
             regressions: None,
             real: Vec::new(),
             emulated: setup.map(describe_devices).unwrap_or_default(),
-            remarks,
+            remarks: [&conditions[..], &given.remarks].concat(),
+            conditions,
+            plan: RepairPlan::default(),
             differences,
             logs: None,
         }
@@ -105,58 +123,35 @@ fn all_differences(
     setup: Option<&DrillSetup>,
     scenarios: &[ScenarioReport],
 ) -> Vec<Difference> {
-    let mut differences = given.differences.clone();
+    let error = check_error(given).map(|error| format!("`fencelab check` finds an error: {}", error.brief()));
+    let mut differences =
+        Vec::from_iter(error.map(Difference::new).into_iter().chain(given.differences.clone()));
     if let Some(setup) = setup {
-        differences.extend(setup.differences.iter().cloned().chain(guessed_cables(setup, scenarios)));
+        let of_setup = setup.differences.iter().filter(|difference| !given.differences.contains(difference));
+        differences.extend(of_setup.cloned().chain(guessed_cables(setup, scenarios)));
     }
     differences
 }
 
-/// Returns a sentence that points to the differences, if there are any.
-fn mention(differences: &[Difference]) -> Option<String> {
-    match differences.len() {
-        0 => None,
-        1 => Some("The drill assumed or left out one thing; see below.".to_owned()),
-        count => Some(format!("The drill assumed or left out {count} things; see below.")),
-    }
-}
-
-/// Joins pieces of advice, and says each line once.
-fn join_advice(pieces: Vec<String>) -> Option<String> {
-    let mut lines = Vec::new();
-    for line in pieces.iter().flat_map(|piece| piece.lines()) {
-        if !lines.contains(&line) {
-            lines.push(line);
-        }
-    }
-    (!lines.is_empty()).then(|| lines.join("\n"))
-}
-
-/// Returns the scheduler's table in one or two sentences, if any service runs.
+/// Returns the scheduler's table in one sentence, if any service runs.
 fn describe_prediction(given: &GivenCluster) -> Option<String> {
     let start = "Pacemaker's scheduler predicts that";
     if let Some((node, stranding)) = given.forecast.stranded.first_key_value() {
-        return Some(format!("{start} {} if {node} is lost.{}", stranding.stays_down(), stranding.cause()));
+        return Some(format!("{start} {} if {node} is lost{}.", stranding.stays_down(), stranding.cause()));
     }
-    let has_running = given.forecast.rows.iter().any(|row| !row.nodes.is_empty());
-    let scope = if given.differences.is_empty() {
-        ""
-    } else {
-        " This prediction ignores what the drill assumed or left out."
-    };
-    has_running.then(|| {
-        format!(
-            "If fencing works and quorum remains, {start} each running service survives the loss of any one node.{scope}"
-        )
-    })
+
+    let rows = &given.forecast.rows;
+    let has_local = rows.iter().any(|row| given.is_node_local(&row.id));
+    let services =
+        if has_local { "each running service that is not node-local" } else { "each running service" };
+    let nodes = if given.check.nodes.len() > given.members.len() { "full cluster node" } else { "node" };
+    let has_running = rows.iter().any(|row| !row.nodes.is_empty());
+    has_running.then(|| format!("If fencing works, {start} {services} survives the loss of any one {nodes}."))
 }
 
-/// Returns the first error of `check`. The emulated devices may have hidden it from the runs.
-fn check_error(given: &GivenCluster) -> Option<Difference> {
-    let error = given.check.findings.iter().find(|finding| finding.severity == Severity::Error)?;
-    let difference = Difference::new(format!("`fencelab check` finds an error. {}", error.reason));
-    let has_fix = !error.fix.for_tool(given.tool).is_empty();
-    Some(if has_fix { difference.with_advice(fix_of(error, given.tool)) } else { difference })
+/// Returns the first error of `check`. The emulated devices and the dummies may have hidden it from the runs.
+fn check_error(given: &GivenCluster) -> Option<&CheckFinding> {
+    given.check.findings.iter().find(|finding| finding.severity == Severity::Error)
 }
 
 /// Returns a sentence for each run that was discarded.
@@ -205,7 +200,7 @@ fn unbroken_nodes(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Vec<Strin
         if !runs.iter().any(|run| run.outcome.went_off.contains(node)) {
             sentences.push(format!(
                 "No run tested the loss of {node}. Pacemaker's scheduler \
-                 predicts that losing it would stop {}.{}",
+                 predicts that losing it would stop {}{}.",
                 stranding.names(),
                 stranding.cause()
             ));
@@ -230,29 +225,25 @@ fn conclude(
     scenarios: &[ScenarioReport],
     logs: &Path,
 ) -> (DrillVerdict, DrillAnswer) {
-    let mut differences = all_differences(given, Some(setup), scenarios);
-    let with_verdict = |verdict| scenarios.iter().filter(move |scenario| scenario.verdict == verdict);
-    if let Some(failed) =
-        with_verdict(ScenarioVerdict::Failed).min_by_key(|scenario| scenario.gravest_problem())
-    {
+    if let Some(failed) = gravest_failure(scenarios) {
         let DrillAnswer { what: cause, advice } = explain_failure(setup, failed, logs);
-        let doubt = mention(&differences).map(|sentence| format!(" {sentence}")).unwrap_or_default();
-        let what = format!("If {}, {}.{cause}{doubt}", failed.title, failed.outcomes[0]);
+        let what = format!("If {}, {}{cause}", failed.title, failed.outcomes[0]);
         return (DrillVerdict::Fails, DrillAnswer { what, advice });
     }
 
-    differences.splice(..0, check_error(given));
-    let (verdict, mut answer) = if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
+    let differences = all_differences(given, Some(setup), scenarios);
+    if let Some(missing) = scenarios.iter().find(|scenario| scenario.verdict == ScenarioVerdict::NotDrilled) {
         (DrillVerdict::NotDrilled, describe_gap(missing))
-    } else if !differences.is_empty() {
-        (DrillVerdict::NotDrilled, describe_conditions(&differences))
+    } else if differences.is_empty() {
+        (DrillVerdict::Survives, describe_survival(scenarios))
     } else {
-        let DrillAnswer { what, advice } = describe_survival(scenarios);
-        let what = [&setup.assumptions[..], &[what]].concat().join(" ");
-        (DrillVerdict::Survives, DrillAnswer { what, advice })
-    };
-    answer.what.extend(unbroken_nodes(setup, scenarios).first().map(|sentence| format!(" {sentence}")));
-    (verdict, answer)
+        (DrillVerdict::NotDrilled, describe_conditions(&differences))
+    }
+}
+
+fn gravest_failure(scenarios: &[ScenarioReport]) -> Option<&ScenarioReport> {
+    let failed = scenarios.iter().filter(|scenario| scenario.verdict == ScenarioVerdict::Failed);
+    failed.min_by_key(|scenario| scenario.gravest_problem())
 }
 
 /// Returns the answer for a scenario that lacks runs.
@@ -277,7 +268,8 @@ fn describe_gap(missing: &ScenarioReport) -> DrillAnswer {
 fn describe_conditions(differences: &[Difference]) -> DrillAnswer {
     let what = match differences.iter().find(|difference| difference.condition.is_none()) {
         Some(difference) => {
-            format!("No run failed, but the drill does not count as passed. {}", difference.what)
+            let first = difference.what.split_inclusive(". ").next().unwrap_or_default().trim_end();
+            format!("No run failed, but the drill does not count as passed. {first}")
         }
         None => {
             let conditions = Vec::from_iter(differences.iter().filter_map(|it| it.condition.as_deref()));
@@ -285,7 +277,7 @@ fn describe_conditions(differences: &[Difference]) -> DrillAnswer {
         }
     };
     let advice = differences.iter().filter_map(|difference| difference.advice.clone());
-    DrillAnswer { what, advice: join_advice(advice.collect()) }
+    DrillAnswer { what, advice: join_advice(advice) }
 }
 
 fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {

@@ -73,6 +73,9 @@ fn observe(
 
     // A service that did start on a survivor, early or late, has not stayed down.
     let has_started = seconds.or(last_on_survivor(rest, begin)).is_some();
+    let is_intended =
+        fate == ServiceFate::StaysDown && !has_started && service.is_node_local && before == [lost.as_str()];
+    let fate = if is_intended { ServiceFate::DownWithNode } else { fate };
     if fate == ServiceFate::StaysDown && (has_started || outcome.problems.is_empty()) {
         return None;
     }

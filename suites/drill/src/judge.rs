@@ -93,19 +93,20 @@ pub(crate) fn judge(timeline: &[TimelineEntry], expectation: &Expectation<'_>) -
     let (before, after) = timeline.split_at(timeline.partition_point(|entry| entry.seconds < 0.0));
     let mut judge = Judge {
         expectation,
+        first_state: ClusterState::after(before),
         state: ClusterState::after(before),
         outcome: RunOutcome::default(),
         reported: None,
         has_rebooted: false,
         recovered: BTreeSet::new(),
     };
-    let first_state = judge.state.clone();
     after.iter().for_each(|entry| judge.follow(entry));
-    judge.finish(&first_state, after)
+    judge.finish(after)
 }
 
 struct Judge<'a> {
     expectation: &'a Expectation<'a>,
+    first_state: ClusterState<'a>,
     state: ClusterState<'a>,
     outcome: RunOutcome,
     /// The first report of a successful fencing of a node that may lose.
@@ -199,7 +200,16 @@ impl<'a> Judge<'a> {
             let has_recovered = self.recovered.contains(service.id.as_str());
             !self.state.is_available(service, if has_recovered { &[] } else { &self.outcome.went_off })
         });
-        services.map(|service| service.id.as_str()).collect()
+        services
+            .filter(|service| !self.is_down_with_node(service))
+            .map(|service| service.id.as_str())
+            .collect()
+    }
+
+    /// Returns whether a service belongs to a node that has gone off.
+    fn is_down_with_node(&self, service: &Service) -> bool {
+        let mut homes = self.first_state.places(service).into_iter();
+        service.is_node_local && homes.all(|home| self.outcome.went_off.iter().any(|node| node == home))
     }
 
     /// Adds a problem, unless there is one of its kind.
@@ -209,7 +219,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    fn finish(mut self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> RunOutcome {
+    fn finish(mut self, timeline: &[TimelineEntry]) -> RunOutcome {
         if let Some(report) = self.reported.filter(|_| self.outcome.fenced_seconds.is_none()) {
             self.add(
                 ProblemKind::FalseFencing,
@@ -244,7 +254,7 @@ impl<'a> Judge<'a> {
 
         self.outcome.problems.sort_by_key(|problem| problem.kind);
         if self.outcome.problems.is_empty() {
-            self.outcome.summary = self.describe_recovery(first_state, timeline);
+            self.outcome.summary = self.describe_recovery(timeline);
             // This happens to a node that boots before its fencing has ended.
             if let Some(ended) = timeline.iter().find(|entry| entry.change == NodeChange::PacemakerEnded) {
                 self.outcome.summary +=
@@ -258,7 +268,7 @@ impl<'a> Judge<'a> {
         self.outcome
     }
 
-    fn describe_recovery(&self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> String {
+    fn describe_recovery(&self, timeline: &[TimelineEntry]) -> String {
         let Some(TimelineEntry { subject: loser, .. }) = self.reported else {
             return "all nodes and services keep running".to_owned();
         };
@@ -277,6 +287,7 @@ impl<'a> Judge<'a> {
         let recovered = self.outcome.recovered_seconds.unwrap_or_default();
 
         // Services may move again later, when the loser has returned.
+        let first_state = &self.first_state;
         let mut state = first_state.clone();
         timeline.iter().take_while(|entry| entry.seconds <= recovered).for_each(|entry| state.apply(entry));
         let has_moved = |service: &&Service| {

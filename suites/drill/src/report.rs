@@ -1,5 +1,6 @@
 //! The result of a drill, which is also its JSON.
 
+use fencelab_check::RepairPlan;
 use serde::{Deserialize, Serialize};
 
 use crate::{ProblemKind, RunOutcome, Scenario, ServiceRow, TimelineEntry};
@@ -11,6 +12,12 @@ pub struct DrillReport {
     pub answer: DrillAnswer,
     /// The result.
     pub verdict: DrillVerdict,
+    /// What the result rests on or leaves out, with a sentence for each thing. The differences come first.
+    #[serde(default)]
+    pub conditions: Vec<String>,
+    /// The plan of `check` for the configuration. The advice ends with it.
+    #[serde(default)]
+    pub plan: RepairPlan,
     /// The name of the cluster.
     pub cluster: Option<String>,
     /// The names of its nodes.
@@ -38,7 +45,7 @@ pub struct DrillReport {
 /// The result of a drill in words.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct DrillAnswer {
-    /// What has happened.
+    /// What has happened, in at most two sentences.
     pub what: String,
     /// What to do about it.
     pub advice: Option<String>,

@@ -33,6 +33,8 @@ pub struct DrillRequest {
     pub choice: ScenarioChoice,
     /// The faults of devices from the event on, each with its resource. Those without one are for all devices.
     pub faults: Vec<(Option<String>, Vec<Fault>)>,
+    /// The services, groups and clones that belong to their nodes, and are meant to stay down with them.
+    pub node_local: Vec<String>,
     /// The number of clusters that run at the same time.
     pub jobs: Option<usize>,
     /// The folder for the logs, which has nothing else.
@@ -91,6 +93,7 @@ pub fn run_drill(
 ) -> Result<DrillReport, DrillError> {
     let mut given = drill.given.clone();
     request.choice.validate(&given.members)?;
+    given.declare_node_local(&request.node_local)?;
     let faults = drill.setup.as_ref().map_or(Ok(Vec::new()), |setup| faults_by_device(setup, request))?;
     std::fs::create_dir_all(&request.logs)?;
     for (name, text) in drill.setup.iter().flat_map(|setup| &setup.files) {
@@ -104,7 +107,7 @@ pub fn run_drill(
             on_progress(DrillProgress::Predicted(rows));
         }
     });
-    let setup = drill.setup.as_ref().map(|setup| setup.with_forecast(&given.forecast));
+    let setup = drill.setup.as_ref().map(|setup| setup.with_forecast(&given));
     let may_run = predicted
         .and_then(|()| given.check_has_work())
         .and(wants_runs.then_some(()).ok_or(DrillError::NoRuns));

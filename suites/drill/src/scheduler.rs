@@ -4,6 +4,7 @@
 //! the harness, which has the same version of Pacemaker as the nodes.
 
 mod document;
+mod failures;
 mod obstacle;
 mod placement;
 mod simulator;
@@ -12,6 +13,7 @@ mod stranding;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
 use fencelab_suites::StopHandle;
 
@@ -49,6 +51,8 @@ pub(crate) struct SchedulerQuestion<'a> {
     pub(crate) system: &'a Path,
     pub(crate) cib: &'a GivenCib,
     pub(crate) members: Vec<&'a str>,
+    /// The members whose loss leaves the others without quorum.
+    pub(crate) quorum_holders: Vec<&'a str>,
     pub(crate) services: &'a [Service],
 }
 
@@ -57,9 +61,26 @@ struct Scheduler<'a> {
     simulator: Simulator<'a>,
     given: Element,
     healthy: SettledCluster,
+    quorum_holders: &'a [&'a str],
 }
 
 impl Forecast {
+    /// Returns the advice for the services that stay down with the node on which they ran, and may be meant to.
+    pub(crate) fn node_local_advice(&self) -> Option<String> {
+        let mut ids = Vec::new();
+        for (node, stranding) in self.stranded.iter().filter(|(_, stranding)| stranding.may_be_intended()) {
+            let rows = self.rows.iter().filter(|row| stranding.services.contains(&row.id));
+            ids.extend(rows.filter(|row| row.nodes.contains(node)).map(|row| row.id.as_str()));
+        }
+        ids.sort_unstable();
+        ids.dedup();
+
+        let option = shell_quote(&ids.join(",")).to_string();
+        (!ids.is_empty()).then(|| {
+            format!("If a service belongs to its node, and is meant to stay down with it, declare that with `--node-local {option}`.")
+        })
+    }
+
     /// Returns whether a service runs in the healthy cluster. One that the scheduler was not asked about should run.
     pub(crate) fn runs(&self, id: &str) -> bool {
         self.rows.iter().find(|row| row.id == id).is_none_or(|row| !row.nodes.is_empty())
@@ -88,7 +109,7 @@ pub(crate) fn ask(
         }
         result => result?,
     };
-    let mut scheduler = Scheduler { simulator, given, healthy };
+    let mut scheduler = Scheduler { simulator, given, healthy, quorum_holders: &question.quorum_holders };
     let mut forecast = scheduler.predict(&question.members)?;
     on_table(&forecast.rows);
     scheduler.add_causes(&mut forecast, &question.members)?;
@@ -108,7 +129,9 @@ impl<'a> Scheduler<'a> {
         };
 
         for node in members {
-            let after = self.simulator.settle(self.healthy.cib.clone(), Some(node))?;
+            let has_quorum = !self.quorum_holders.contains(node);
+            let cib = self.healthy.cib.clone().with("have-quorum", u8::from(has_quorum));
+            let after = self.simulator.settle(cib, Some(node))?;
             forecast.priority_delays.insert((*node).to_owned(), after.priority_delay);
             for (row, service) in
                 forecast.rows.iter_mut().zip(&services).filter(|(row, _)| !row.nodes.is_empty())
@@ -151,6 +174,13 @@ impl<'a> Scheduler<'a> {
         }
         let ids = |services: &[&Service]| Vec::from_iter(services.iter().map(|service| service.id.clone()));
         let mut stranding = Stranding { services: ids(down), ..Stranding::default() };
+        if lost.is_some_and(|node| self.quorum_holders.contains(&node)) {
+            return Ok(Some(Stranding {
+                explained: ids(down),
+                obstacles: vec![Obstacle::Quorum],
+                ..stranding
+            }));
+        }
 
         let candidates = Obstacle::candidates(&self.given, &self.simulator.services, lost);
         let free = self.without(&candidates, lost)?;
@@ -231,6 +261,8 @@ fn predicted_cell(service: &Service, lost: &str, before: &Placement, after: &Set
 
     let fate = if after.placement.keeps(service, before) {
         ServiceFate::between(&before.places(service), &nodes, is_interrupted)
+    } else if service.is_node_local && before.has_lost_only(service, lost, &after.placement) {
+        ServiceFate::DownWithNode
     } else {
         ServiceFate::StaysDown
     };

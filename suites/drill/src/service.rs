@@ -19,6 +19,8 @@ pub(crate) struct Service {
     pub(crate) stop_on_fail: Option<String>,
     /// Its meta attribute `requires`, if that lets it start before a lost node is fenced.
     pub(crate) requires: Option<String>,
+    /// Whether the user has declared that it belongs to its node, and is meant to stay down when that is lost.
+    pub(crate) is_node_local: bool,
     pub(crate) attributes: ServiceAttributes,
 }
 
@@ -28,8 +30,6 @@ pub(crate) struct ServiceAttributes {
     pub(crate) started: BTreeMap<String, String>,
     pub(crate) promoted: BTreeMap<String, String>,
     pub(crate) stopped: BTreeMap<String, String>,
-    /// Whether they show the state of a replication.
-    pub(crate) are_of_replication: bool,
 }
 
 impl ServiceAttributes {

@@ -12,6 +12,7 @@ mod files;
 mod forecast;
 mod given;
 mod old_properties;
+mod plugs;
 mod resources;
 mod sbd;
 mod system;
@@ -176,7 +177,7 @@ pub struct DrillSetup {
     pub(crate) sbd_devices: Vec<String>,
     /// Sentences about what is harmless, and not as in the real cluster.
     pub(crate) remarks: Vec<String>,
-    /// Sentences about the usual values that stand in for missing input. A pass names them in its first line.
+    /// Sentences about the usual values that stand in for missing input. They are conditions of the verdict.
     pub(crate) assumptions: Vec<String>,
     /// What prevents a pass.
     pub(crate) differences: Vec<Difference>,
@@ -196,7 +197,11 @@ impl DrillSetup {
         check_names(&wiring, options)?;
         move_cables(&mut wiring, &options.cables)?;
 
-        let given = cib::given_cib(&wiring);
+        let options = &mut options.clone();
+        let with_other_plugs = plugs::use_proved(&mut wiring, &check, options);
+
+        let mut given = cib::given_cib(&wiring);
+        attributes::add_favourable(&mut given);
         let mut book = AddressBook::default();
         let listed = entries(&given, "nodes");
         let find_node = |name: &String| listed.iter().find(|node| node.get("uname") == name);
@@ -242,7 +247,7 @@ impl DrillSetup {
         Ok(Self {
             node_kinds,
             remarks: [cib.remarks, corosync.remarks.clone(), devices.remarks().collect()].concat(),
-            assumptions: assumptions(&wiring, &corosync),
+            assumptions: assumptions(&wiring, &corosync, &with_other_plugs),
             differences: differences.concat(),
             blueprint: ClusterBlueprint {
                 system: options.system.clone(),
@@ -402,8 +407,14 @@ fn require_programs(
     system.require(&files, &Vec::from_iter(agents.iter().map(String::as_str)))
 }
 
-fn assumptions(wiring: &ClusterWiring, corosync: &CorosyncSetup) -> Vec<String> {
+fn assumptions(wiring: &ClusterWiring, corosync: &CorosyncSetup, with_other_plugs: &[String]) -> Vec<String> {
     let mut sentences = Vec::new();
+    if !with_other_plugs.is_empty() {
+        sentences.push(format!(
+            "The emulated device cannot have the plugs of {}, so the drill used others. `fencelab check --probe` tests the real plugs.",
+            join_with_and(with_other_plugs)
+        ));
+    }
     if !corosync.assumed.is_empty() {
         let assumed = join_with_and(&corosync.assumed);
         sentences.push(format!("Without a complete corosync.conf, the drill assumes {assumed}."));

@@ -60,6 +60,8 @@ pub enum ServiceFate {
     Restarts,
     /// It is started or promoted on another node.
     Moves,
+    /// It belongs to the lost node, and is meant to stay down until that returns.
+    DownWithNode,
     /// No other node takes it.
     StaysDown,
 }
@@ -105,6 +107,7 @@ impl ServiceRow {
             ServiceFate::Restarts => "restarts".to_owned(),
             ServiceFate::Moves if self.state == ServiceState::Promoted => format!("promoted on {new_nodes}"),
             ServiceFate::Moves => format!("moves to {new_nodes}"),
+            ServiceFate::DownWithNode => "down with its node".to_owned(),
             ServiceFate::StaysDown if cell.nodes.is_empty() => "STAYS DOWN".to_owned(),
             ServiceFate::StaysDown => "an instance STAYS DOWN".to_owned(),
         };

@@ -7,10 +7,14 @@ use maud::{Markup, html};
 use crate::terminal;
 
 pub(super) const STYLE: &str = "
-.services th, .services td { padding: 6px 12px; text-align: left; } .services .bad { color: var(--bad); font-weight: 650; }
+.services th, .services td { padding: 6px 12px; text-align: left; white-space: normal; overflow-wrap: anywhere; }
+.services { table-layout: fixed; width: 100%; min-width: 640px; } .scroll:has(.services) + .scroll { margin-top: 12px; }
+.services .bad { color: var(--bad); font-weight: 650; }
 .services .pill { margin-left: 6px; }
 ";
-const PREDICTED: &str = "A predicted cell is what Pacemaker's scheduler would do if fencing works and the other nodes keep quorum.";
+/// The number of nodes whose columns fit side by side. A larger cluster gets several tables.
+const NODES_PER_TABLE: usize = 4;
+const PREDICTED: &str = "A predicted cell is what Pacemaker's scheduler would do if fencing works.";
 const DRILLED: &str =
     "A drilled cell shows the slowest run. Add the times that your real services need to start.";
 
@@ -18,6 +22,15 @@ const DRILLED: &str =
 fn lost_nodes(rows: &[ServiceRow]) -> Vec<&str> {
     let cells = rows.iter().map(|row| &row.losses).find(|cells| !cells.is_empty());
     cells.into_iter().flatten().map(|cell| cell.lost.as_str()).collect()
+}
+
+/// Splits the nodes into tables of about equal width. Without nodes, there is still a table.
+fn table_columns<'a>(nodes: &'a [&'a str]) -> Vec<&'a [&'a str]> {
+    if nodes.is_empty() {
+        return vec![nodes];
+    }
+    let tables = nodes.len().div_ceil(NODES_PER_TABLE);
+    nodes.chunks(nodes.len().div_ceil(tables)).collect()
 }
 
 fn titles(nodes: &[&str]) -> Vec<String> {
@@ -44,7 +57,13 @@ pub(crate) fn text(rows: &[ServiceRow]) -> String {
     }
 
     let nodes = lost_nodes(rows);
-    let mut table = terminal::table(titles(&nodes).iter().map(|title| harmless(title)), terminal::width());
+    let tables = Vec::from_iter(table_columns(&nodes).into_iter().map(|nodes| text_table(rows, nodes)));
+    let caption = terminal::wrap_text(&caption(rows), 0, terminal::width());
+    format!("\n{}\n", format!("{}\n{caption}", tables.join("\n\n")).trim_end())
+}
+
+fn text_table(rows: &[ServiceRow], nodes: &[&str]) -> String {
+    let mut table = terminal::table(titles(nodes).iter().map(|title| harmless(title)), terminal::width());
     for row in rows {
         let losses = nodes.iter().map(|node| match cell(row, node) {
             Some(cell) => format!("{} ({})", row.describe(cell), cell.evidence.label()),
@@ -52,23 +71,23 @@ pub(crate) fn text(rows: &[ServiceRow]) -> String {
         });
         table.add_row([row.id.clone(), row.place()].into_iter().chain(losses).map(|text| harmless(&text)));
     }
-
-    let caption = terminal::wrap_text(&caption(rows), 0, terminal::width());
-    format!("\n{}\n", format!("{}\n{caption}", table.trim_fmt()).trim_end())
+    table.trim_fmt()
 }
 
 pub(super) fn html(rows: &[ServiceRow]) -> Markup {
     let nodes = lost_nodes(rows);
     html! {
         @if !rows.is_empty() {
-            div.scroll { table.services {
-                thead { tr { @for title in titles(&nodes) { th { (title) } } } }
-                tbody { @for row in rows { tr {
-                    th { (row.id) }
-                    td.faint[row.nodes.is_empty()] { (row.place()) }
-                    @for node in &nodes { td { (html_cell(row, node)) } }
-                } } }
-            } }
+            @for nodes in table_columns(&nodes) {
+                div.scroll { table.services {
+                    thead { tr { @for title in titles(nodes) { th { (title) } } } }
+                    tbody { @for row in rows { tr {
+                        th { (row.id) }
+                        td.faint[row.nodes.is_empty()] { (row.place()) }
+                        @for node in nodes { td { (html_cell(row, node)) } }
+                    } } }
+                } }
+            }
             p.caption { (caption(rows)) }
         }
     }

@@ -18,7 +18,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 /// The number of different calls that one check rehearses.
 const CALLS_MAX: usize = 256;
 
-pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall], stop: &StopHandle) -> Vec<CallOutcome> {
+pub(crate) fn rehearse(corpus: &Corpus, planned: &[PlannedCall], stop: &StopHandle) -> Vec<CallOutcome> {
     let agents = planned.iter().map(|call| call.agent.as_str()).filter(|agent| installed(agent).is_some());
     let models = find_models(corpus, &agents.collect());
     let mut calls = Vec::new();

@@ -62,7 +62,7 @@ fn prepare(args: &PacemakerArgs) -> Result<DrillSetup, VerbError> {
         reader.add_stream("the suite", text.as_bytes()).or_exit(ExitKind::System)?;
     }
     let (wiring, check) =
-        drill::read_wiring(reader.finish().or_exit(ExitKind::System)?).or_exit(ExitKind::System)?;
+        drill::read_wiring(reader.finish().or_exit(ExitKind::System)?, None).or_exit(ExitKind::System)?;
 
     let mut options = drill::local_options(
         &CorpusArgs { corpus: None },

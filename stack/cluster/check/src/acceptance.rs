@@ -61,7 +61,7 @@ impl fmt::Display for Acceptance {
 }
 
 impl Acceptance {
-    fn covers(&self, finding: &CheckFinding) -> bool {
+    pub(crate) fn covers(&self, finding: &CheckFinding) -> bool {
         finding.kind == self.kind
             && self
                 .name

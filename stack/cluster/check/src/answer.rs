@@ -155,6 +155,7 @@ fn may_explain(finding: &CheckFinding, failure: &LoggedFencing) -> bool {
         | Kind::LyingOption
         | Kind::IdleAgent
         | Kind::UnsafeSbd
+        | Kind::UnboundMount
         | Kind::RehearsalLied
         | Kind::PlugOff
         | Kind::PlugUnknown
@@ -192,10 +193,8 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
         return CheckAnswer { what, why: why.to_owned(), advice: advice.to_owned() };
     };
 
-    let fixable = cause
-        .findings
-        .iter()
-        .find(|finding| finding.severity <= Severity::Warning && !finding.fix.pcs.is_empty());
+    let fixable =
+        cause.findings.iter().find(|finding| finding.severity <= Severity::Warning && finding.planned);
     let advice = match fixable {
         Some(finding) => from_finding(finding).advice,
         None if cause.findings.iter().any(|finding| finding.kind == FindingKind::OldProtocol) => {
@@ -218,22 +217,39 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
 }
 
 fn from_finding(finding: &CheckFinding) -> CheckAnswer {
-    let (harm, remedy) = harm_and_remedy(finding.kind);
-    let why = finding.summary.as_deref().unwrap_or_else(|| first_sentence(&finding.reason)).to_owned();
+    let (harm, _) = harm_and_remedy(finding.kind);
+    let why = finding.brief().to_owned();
     if finding.severity == Severity::Unknown && finding.kind.severity() < Severity::Unknown {
         let advice = "To confirm this or rule it out, pass the whole configuration with its real values.";
         return CheckAnswer { what: format!("Not confirmed: {harm}."), why, advice: advice.to_owned() };
     }
 
-    let mut advice = finding.remedy.clone().unwrap_or_else(|| format!("{remedy}."));
-    if !finding.fix.pcs.is_empty() {
-        advice += &format!(" The finding {} has the commands.", finding.kind.name());
-    }
+    let advice = match (finding.planned, finding.kind) {
+        (true, FindingKind::FencingDisabled) => {
+            "Follow the plan below, which enables fencing last.".to_owned()
+        }
+        (true, _) => format!("{} The plan below has the commands.", remedy_of(finding)),
+        (false, _) => remedy_of(finding),
+    };
     CheckAnswer { what: format!("{harm}."), why, advice }
 }
 
+fn remedy_of(finding: &CheckFinding) -> String {
+    finding.remedy.clone().unwrap_or_else(|| format!("{}.", harm_and_remedy(finding.kind).1))
+}
+
+/// Says what the administrator must do about a finding that no command fixes, and about a number of `others` like it.
+pub(crate) fn decision_for(finding: &CheckFinding, others: usize) -> String {
+    let more = match others {
+        0 => String::new(),
+        1 => format!(" Do the same for the other {} finding.", finding.kind.name()),
+        _ => format!(" Do the same for the {others} other {} findings.", finding.kind.name()),
+    };
+    format!("{} {}{more}", finding.brief(), remedy_of(finding))
+}
+
 /// Returns a text up to the first full stop outside its quotations.
-fn first_sentence(text: &str) -> &str {
+pub(crate) fn first_sentence(text: &str) -> &str {
     let mut starts = text.match_indices(". ").map(|(end, _)| &text[..=end]);
     starts.find(|start| start.matches('"').count().is_multiple_of(2)).unwrap_or(text)
 }
@@ -249,9 +265,12 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
 
     match kind {
         Kind::FencingFailed | Kind::FencingTrouble => ("The cluster has had a failure", "Read its timeline"),
-        Kind::FencingDisabled => ("Fencing is switched off", "Test the devices, and enable fencing"),
+        Kind::FencingDisabled => (
+            "Fencing is switched off",
+            "Enable fencing only when each node has a working fence device, or else Pacemaker recovers no service. Set up the devices, fix the other findings, and check again",
+        ),
         Kind::UnfenceableNode => {
-            ("A node cannot be fenced", "Give the node a device that other nodes can run")
+            ("A node cannot be fenced", "Give the node a fence device that other nodes can run")
         }
         Kind::UnknownNode => (RISKY, "Use the names that `crm_node -l` shows"),
         Kind::BrokenLevel => ("A fencing level cannot work", "Correct the devices of the level"),
@@ -278,7 +297,11 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
             ("Two nodes can fence each other in turn", "Make each node wait for the other when it boots")
         }
         Kind::FenceRace => ("Two nodes can fence each other", "Add a delay"),
-        Kind::NoQuorum => ("The surviving node does not fence", "Add a quorum device"),
+        Kind::NoQuorum => ("The cluster loses quorum when one node fails", "Add a quorum device"),
+        Kind::UnboundMount => (
+            "A failover can fail to mount a file system",
+            "Order the file system after the promotion of its DRBD resource, and colocate it with the promoted role",
+        ),
         Kind::ShortTimeout => ("Fencing can time out", "Raise the timeout"),
         Kind::UnknownOption
         | Kind::InvalidOption

@@ -1,5 +1,8 @@
 //! Runs a check: reads the configuration, simulates the fencing of each node, and applies the rules.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
 use fencelab_cib::Element;
 use fencelab_fenced::cib::{FencingCib, NodeKind};
 use fencelab_fenced::{ConfigError, PacemakerRelease};
@@ -12,11 +15,12 @@ use crate::log;
 use crate::ownership::Ownership;
 use crate::probe::{Probe, ProbeHost};
 use crate::rehearsal::{RehearsalReport, Rehearser};
+use crate::repair::Planner;
 use crate::rules::{self, RuleContext};
 use crate::sbd::SbdSetup;
 use crate::setup::ClusterSetup;
 use crate::simulation::FencingSimulator;
-use crate::{CheckInput, CheckReport, CheckVerdict, NodeReport, detection, version};
+use crate::{CheckInput, CheckReport, CheckVerdict, NodeReport, RepairPlan, detection, version};
 
 /// The limits on the size of a cluster. The work grows with their product.
 const MEMBERS_MAX: usize = 64;
@@ -95,95 +99,139 @@ pub fn check_and_probe(
     let mut report = if has_only_logs {
         CheckReport { findings: input.gaps.findings(), ..CheckReport::without_configuration(input.remarks) }
     } else {
-        check_configuration(input, find_agent, rehearse, probe, now, &mut |_, _| {})?
+        let check = ConfigurationCheck::new(&input, find_agent, now)?;
+        let mut report = check.examine(check.cib.clone(), rehearse, probe, &mut |_, _| {})?;
+        check.add_plan(&mut report);
+        report
     };
     report.add_logs(explanation);
     Ok(report)
 }
 
-/// Checks a configuration. `inspect` is shown what the rules see.
-pub(crate) fn check_configuration(
-    input: CheckInput,
-    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    rehearse: Option<&Rehearser<'_>>,
-    probe: Option<&dyn ProbeHost>,
-    now: &Zoned,
-    inspect: &mut dyn FnMut(&RuleContext<'_>, &SbdSetup),
-) -> Result<CheckReport, CheckError> {
-    let CheckInput { cib, corosync, gaps, sbd_settings, sbd_dump, mut remarks, .. } = input;
-    let mut root = cib.ok_or(CheckError::NoInput)?;
-    let file = corosync.as_deref().map(ConfSection::parse).transpose();
-    let file = file.map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
-    let (quorum, quorum_error) = match file.as_ref().map(QuorumRules::from_conf).transpose() {
-        Ok(rules) => (rules, None),
-        Err(error) => (None, Some(format!("{error:#}"))),
-    };
-    if let Some(rules) = &quorum {
-        add_nodes(&mut root, rules)?;
+/// The check of a configuration, which can be repeated on changed copies of its CIB.
+pub(crate) struct ConfigurationCheck<'a> {
+    input: &'a CheckInput,
+    pub(crate) cib: &'a Element,
+    find_agent: &'a dyn Fn(&str) -> Option<DescribedAgent>,
+    /// The answers of `find_agent`, which runs a program.
+    agents: RefCell<BTreeMap<String, Option<DescribedAgent>>>,
+    now: &'a Zoned,
+}
+
+impl<'a> ConfigurationCheck<'a> {
+    pub(crate) fn new(
+        input: &'a CheckInput,
+        find_agent: &'a dyn Fn(&str) -> Option<DescribedAgent>,
+        now: &'a Zoned,
+    ) -> Result<Self, CheckError> {
+        let cib = input.cib.as_ref().ok_or(CheckError::NoInput)?;
+        Ok(Self { input, cib, find_agent, agents: RefCell::default(), now })
     }
 
-    let members = root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node"));
-    if members.filter(|node| node.get("type") != "remote").count() > MEMBERS_MAX {
-        return Err(CheckError::TooLarge);
-    }
-    let mut cib = FencingCib::read(&root, now)?;
-    mark_bundles(&root, &mut cib);
-    if cib.nodes.len() > NODES_MAX || cib.devices.len() > DEVICES_MAX {
-        return Err(CheckError::TooLarge);
+    fn agent(&self, name: &str) -> Option<DescribedAgent> {
+        self.agents.borrow_mut().entry(name.to_owned()).or_insert_with(|| (self.find_agent)(name)).clone()
     }
 
-    // Simulate the fencing of each node, and apply the rules to the result.
-    let setup = ClusterSetup::new(cib, find_agent);
-    let sbd = SbdSetup::new(sbd_settings, sbd_dump.as_deref());
-    let simulation = FencingSimulator::new(&setup, &sbd);
-    let plans: Vec<_> = setup.cib.nodes.iter().map(|node| simulation.plan(node)).collect();
-    let context = RuleContext {
-        root: &root,
-        setup: &setup,
-        simulation: &simulation,
-        plans: &plans,
-        ownership: Ownership::new(&plans),
-        corosync: file.as_ref(),
-        quorum: quorum.as_ref(),
-        quorum_error,
-    };
-    inspect(&context, &sbd);
-    remarks.push(version::remark(&setup.cib.options.version));
-    remarks.extend(setup.remarks());
-    let mut findings = rules::findings(&context);
-    let is_pacemaker_3 = setup.cib.options.version.release >= PacemakerRelease(3, 0, 0);
-    let mut rehearsal = match rehearse {
-        Some(rehearse) => {
-            RehearsalReport::new(&plans, simulation.timeout, is_pacemaker_3, &findings, rehearse)
+    /// Merges the fixes of a report's findings into its plan.
+    pub(crate) fn add_plan(&self, report: &mut CheckReport) {
+        let planner = Planner {
+            cib: self.cib,
+            find_agent: &|name| self.agent(name),
+            recheck: &|cib| self.examine(cib, None, None, &mut |_, _| {}).ok(),
+            accepted: &self.input.accepted,
+        };
+        planner.add_plan(report);
+    }
+
+    /// Returns the report for a CIB, without a plan. `inspect` is shown what the rules see.
+    pub(crate) fn examine(
+        &self,
+        mut root: Element,
+        rehearse: Option<&Rehearser<'_>>,
+        probe: Option<&dyn ProbeHost>,
+        inspect: &mut dyn FnMut(&RuleContext<'_>, &SbdSetup),
+    ) -> Result<CheckReport, CheckError> {
+        let CheckInput { corosync, gaps, sbd_settings, sbd_dump, remarks, .. } = self.input;
+        let (mut remarks, now) = (remarks.clone(), self.now);
+        let file = corosync.as_deref().map(ConfSection::parse).transpose();
+        let file = file.map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
+        let (quorum, quorum_error) = match file.as_ref().map(QuorumRules::from_conf).transpose() {
+            Ok(rules) => (rules, None),
+            Err(error) => (None, Some(format!("{error:#}"))),
+        };
+        if let Some(rules) = &quorum {
+            add_nodes(&mut root, rules)?;
         }
-        None => RehearsalReport::default(),
-    };
-    findings.append(&mut rehearsal.findings);
-    findings.sort_by_key(|finding| (finding.severity, finding.kind));
-    let mut nodes: Vec<_> = plans.iter().map(|plan| rehearsal.node_report(plan)).collect();
-    let probe = probe.map(|host| Probe::run(&context, host));
-    if let Some(probe) = &probe {
-        probe.apply(&context, &mut findings, &mut nodes);
+
+        let members = root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node"));
+        if members.filter(|node| node.get("type") != "remote").count() > MEMBERS_MAX {
+            return Err(CheckError::TooLarge);
+        }
+        let mut cib = FencingCib::read(&root, now)?;
+        mark_bundles(&root, &mut cib);
+        if cib.nodes.len() > NODES_MAX || cib.devices.len() > DEVICES_MAX {
+            return Err(CheckError::TooLarge);
+        }
+
+        // Simulate the fencing of each node, and apply the rules to the result.
+        let setup = ClusterSetup::new(cib, &|name| self.agent(name));
+        let sbd = SbdSetup::new(sbd_settings.clone(), sbd_dump.as_deref());
+        let simulation = FencingSimulator::new(&setup, &sbd);
+        let plans: Vec<_> = setup.cib.nodes.iter().map(|node| simulation.plan(node)).collect();
+        let context = RuleContext {
+            root: &root,
+            setup: &setup,
+            simulation: &simulation,
+            plans: &plans,
+            ownership: Ownership::new(&plans),
+            corosync: file.as_ref(),
+            quorum: quorum.as_ref(),
+            quorum_error,
+            keeps_quorum: quorum.iter().flat_map(|it| rules::after_each_loss(it, &root, &setup)).collect(),
+            names: rules::NodeNames::new(plans.iter().map(|plan| plan.name)),
+        };
+        inspect(&context, &sbd);
+        remarks.push(version::remark(&setup.cib.options.version));
+        remarks.extend(setup.remarks());
+        let mut findings = rules::findings(&context);
+        let is_pacemaker_3 = setup.cib.options.version.release >= PacemakerRelease(3, 0, 0);
+        let mut rehearsal = match rehearse {
+            Some(rehearse) => {
+                RehearsalReport::new(&plans, simulation.timeout, is_pacemaker_3, &findings, rehearse)
+            }
+            None => RehearsalReport::default(),
+        };
+        findings.append(&mut rehearsal.findings);
+        findings.sort_by_key(|finding| (finding.severity, finding.kind));
+        let mut nodes: Vec<_> = plans.iter().map(|plan| rehearsal.node_report(plan)).collect();
+        let probe = probe.map(|host| Probe::run(&context, host));
+        let probe = probe.map(|probe| probe.apply(&context, &mut findings, &mut nodes));
+        if setup.cib.options.no_quorum_policy() != Ok("ignore") {
+            for node in &mut nodes {
+                node.others_keep_quorum = context.keeps_quorum.get(node.name.as_str()).copied();
+            }
+        }
+        gaps.apply(&setup.cib, &mut findings, &mut nodes);
+        // The file that is made up from commands or a listing lacks the timeouts.
+        if let Some(corosync) = file.as_ref().filter(|file| !file.sections("totem").is_empty()) {
+            count_from_failure(&mut nodes, &setup, corosync);
+        }
+        if setup.cib.depends_on_time {
+            remarks.push(format!("Rules about dates were evaluated for {}.", now.strftime("%F %R %:z")));
+        }
+        Ok(CheckReport {
+            cluster: setup.cib.options.values.get("cluster-name").ok().flatten().map(str::to_owned),
+            pacemaker: Some((&setup.cib.options.version).into()),
+            verdict: CheckVerdict::from_findings(&findings),
+            nodes,
+            rehearsals: rehearsal.devices,
+            probe,
+            findings,
+            plan: RepairPlan::default(),
+            fencings: Vec::new(),
+            remarks,
+        })
     }
-    gaps.apply(&setup.cib, &mut findings, &mut nodes);
-    // The file that is made up from commands or a listing lacks the timeouts.
-    if let Some(corosync) = file.as_ref().filter(|file| !file.sections("totem").is_empty()) {
-        count_from_failure(&mut nodes, &setup, corosync);
-    }
-    if setup.cib.depends_on_time {
-        remarks.push(format!("Rules about dates were evaluated for {}.", now.strftime("%F %R %:z")));
-    }
-    Ok(CheckReport {
-        cluster: setup.cib.options.values.get("cluster-name").ok().flatten().map(str::to_owned),
-        pacemaker: Some((&setup.cib.options.version).into()),
-        verdict: CheckVerdict::from_findings(&findings),
-        nodes,
-        rehearsals: rehearsal.devices,
-        probe: probe.map(|probe| probe.report()),
-        findings,
-        fencings: Vec::new(),
-        remarks,
-    })
 }
 
 /// Adds the times from the failure to the members of the cluster. corosync does not watch remote nodes.

@@ -99,6 +99,8 @@ kinds! {
     UnsafeSbd "unsafe-sbd" Error,
     /// sbd or Pacemaker does not start, or sbd resets healthy nodes.
     BrokenSbd "broken-sbd" Error,
+    /// A file system on DRBD lacks its order or its colocation.
+    UnboundMount "unbound-mount" Error,
     /// In a rehearsal, an agent reported success and did not fence.
     RehearsalLied "rehearsal-lied" Error,
     /// In a rehearsal, an agent could not use a plug or an option.
@@ -123,7 +125,7 @@ kinds! {
     FenceRace "fence-race" Warning,
     /// Two nodes fence each other in turn, because each fences when it boots alone.
     FenceLoop "fence-loop" Warning,
-    /// One of two nodes has no quorum alone, so it does not fence.
+    /// After the loss of one node, the others have no quorum, so they do not fence.
     NoQuorum "no-quorum" Warning,
     /// Pacemaker ends an agent that is still within its own timeouts.
     ShortTimeout "short-timeout" Warning,
@@ -167,6 +169,16 @@ kinds! {
     SharedPower "shared-power" Note,
 }
 
+impl FindingKind {
+    /// Returns whether a device with such a finding switches the wrong machine, or reports a success without switching.
+    pub(crate) fn is_harmful(self) -> bool {
+        matches!(
+            self,
+            Self::SharedPlug | Self::CrossedNames | Self::LyingOption | Self::RehearsalLied | Self::PlugOff
+        )
+    }
+}
+
 /// A mistake or risk in the configuration, with its fix. No text in it holds the value of an option, except
 /// for addresses, plugs, names of nodes, and times.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
@@ -183,8 +195,13 @@ pub struct CheckFinding {
     pub devices: Vec<String>,
     /// What is wrong, and what follows from it.
     pub reason: String,
-    /// How to fix it.
+    /// Whether the report's plan fixes it.
+    pub planned: bool,
+    /// The commands that it has contributed to the plan. For a note, these are optional commands outside the plan.
     pub fix: FixCommands,
+    /// The changes that its rule proposes. They are printed only after the plan has proved them.
+    #[serde(skip)]
+    pub(crate) changes: Vec<ConfigChange>,
     /// The part of the reason that says what to do, if the remedy of its kind is too general.
     #[serde(skip)]
     pub(crate) remedy: Option<String>,
@@ -206,7 +223,9 @@ impl CheckFinding {
             nodes,
             devices,
             reason: reason.into(),
+            planned: false,
             fix: FixCommands::default(),
+            changes: Vec::new(),
             remedy: None,
             summary: None,
             role: FindingRole::Ordinary,
@@ -222,7 +241,7 @@ impl CheckFinding {
     /// Returns whether most reports have it, so that it is shown as one line.
     #[must_use]
     pub fn is_common(&self) -> bool {
-        self.kind == FindingKind::SingleFailure && self.severity == Severity::Note && self.fix.pcs.is_empty()
+        self.kind == FindingKind::SingleFailure && self.severity == Severity::Note
             || self.kind == FindingKind::LyingAgent
             || self.role == FindingRole::PartialInput
     }
@@ -248,6 +267,12 @@ impl CheckFinding {
         Some((self.reason.strip_suffix(remedy)?.trim_end(), remedy))
     }
 
+    /// Returns the first sentence of its reason, or a shorter form of that.
+    #[must_use]
+    pub fn brief(&self) -> &str {
+        self.summary.as_deref().unwrap_or_else(|| crate::answer::first_sentence(&self.reason))
+    }
+
     /// Makes it a note, for a case that the vendors' guides accept.
     pub(crate) fn into_note(self) -> Self {
         Self { severity: Severity::Note, ..self }
@@ -262,7 +287,7 @@ impl CheckFinding {
     }
 
     pub(crate) fn fixed_by(self, changes: impl IntoIterator<Item = ConfigChange>) -> Self {
-        Self { fix: changes.into_iter().collect(), ..self }
+        Self { changes: changes.into_iter().collect(), ..self }
     }
 }
 

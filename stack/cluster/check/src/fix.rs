@@ -1,10 +1,13 @@
 //! Changes to the configuration, written as commands of pcs and crmsh.
 
 use fencelab_base::shell::shell_quote;
-use serde::Serialize;
+use fencelab_cib::Element;
+use serde::{Deserialize, Serialize};
+
+use crate::input::level_target;
 
 /// One change to the configuration. Words in capitals are placeholders for what only the administrator knows.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum ConfigChange {
     /// Sets options of a device. An empty value removes an option.
     Options {
@@ -46,8 +49,16 @@ pub(crate) enum ConfigChange {
         index: u8,
         target: String,
     },
-    /// A command of another program.
-    Run(&'static str),
+    OrderAfterPromotion {
+        service: String,
+        clone: String,
+    },
+    /// `role` is the word that the cluster's version has for the promoted role.
+    ColocateWithPromoted {
+        service: String,
+        clone: String,
+        role: &'static str,
+    },
 }
 
 impl ConfigChange {
@@ -58,6 +69,61 @@ impl ConfigChange {
     pub(crate) fn options<'a>(device: &str, values: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let values = values.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
         Self::Options { device: device.to_owned(), values: values.collect() }
+    }
+
+    /// Returns the fence devices that it changes, or puts to use.
+    pub(crate) fn devices(&self) -> Vec<&str> {
+        match self {
+            Self::Options { device, .. }
+            | Self::Meta { device, .. }
+            | Self::CreateDevice { id: device, .. }
+            | Self::EnableDevice { device }
+            | Self::AllowDevice { device, .. } => vec![device],
+            Self::AddLevel { devices, .. } => devices.iter().map(String::as_str).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the settings that it writes, each as its owner and its name. Changes that share none are independent.
+    pub(crate) fn settings(&self) -> Vec<(&str, &str)> {
+        let setting = match self {
+            Self::Options { device, values } => {
+                return values.iter().map(|(name, _)| (device.as_str(), name.as_str())).collect();
+            }
+            Self::Meta { device, name, .. } => (device.as_str(), *name),
+            Self::Property { name, .. } => ("", *name),
+            Self::CreateDevice { id, .. } | Self::DeleteConstraint { id } => (id.as_str(), ""),
+            Self::EnableDevice { device } => (device.as_str(), "target-role"),
+            Self::AllowDevice { device, node } => (device.as_str(), node.as_str()),
+            Self::AddLevel { target, .. } | Self::DeleteLevel { target, .. } => (target.as_str(), "levels"),
+            Self::OrderAfterPromotion { service, .. } => (service.as_str(), "order"),
+            Self::ColocateWithPromoted { service, .. } => (service.as_str(), "colocation"),
+        };
+        vec![setting]
+    }
+
+    /// Returns the options of a device that it sets, each with its value.
+    pub(crate) fn values(&self) -> Vec<(&str, &str)> {
+        match self {
+            Self::Options { values, .. } => values.iter().map(|(name, value)| (&**name, &**value)).collect(),
+            Self::CreateDevice { options, .. } => {
+                options.iter().filter_map(|it| it.split_once('=')).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the change with other [`values`](Self::values). `map` gets the name and the value of each option.
+    pub(crate) fn map_values(&self, mut map: impl FnMut(&str, &str) -> String) -> Self {
+        let mapped = self.values().into_iter().map(|(name, value)| (name.to_owned(), map(name, value)));
+        match self.clone() {
+            Self::Options { device, .. } => Self::Options { device, values: mapped.collect() },
+            Self::CreateDevice { id, agent, .. } => {
+                let options = mapped.map(|(name, value)| format!("{name}={value}")).collect();
+                Self::CreateDevice { id, agent, options }
+            }
+            other => other,
+        }
     }
 
     fn pcs_command(&self) -> String {
@@ -84,7 +150,12 @@ impl ConfigChange {
             Self::DeleteLevel { index, target } => {
                 line(&format!("pcs stonith level delete {index} target"), [target])
             }
-            Self::Run(command) => (*command).to_owned(),
+            Self::OrderAfterPromotion { service, clone } => {
+                line("pcs constraint order promote", [clone, "then", "start", service])
+            }
+            Self::ColocateWithPromoted { service, clone, role } => {
+                line("pcs constraint colocation add", [service, "with", role, clone])
+            }
         }
     }
 
@@ -116,8 +187,35 @@ impl ConfigChange {
             }
             Self::DeleteConstraint { id } => crm_line("crm configure delete", &[id]),
             // crmsh has all levels in one object, and no command that changes one of them.
-            Self::AddLevel { .. } | Self::DeleteLevel { .. } => None,
-            Self::Run(command) => Some((*command).to_owned()),
+            Self::AddLevel { index, target, devices } => {
+                let id =
+                    format!("fl-{target}-{index}").replace(|c: char| !c.is_alphanumeric() && c != '-', "_");
+                let level = level_target(target)
+                    .with("id", id)
+                    .with("index", index)
+                    .with("devices", devices.join(","));
+                let xml = Element::new("fencing-topology").with_children([level]).to_string();
+                Some(line("cibadmin --modify --allow-create --scope configuration --xml-text", [xml]))
+            }
+            Self::DeleteLevel { index, target } => {
+                let attributes = level_target(target).with("index", index).attributes;
+                let tests = String::from_iter(
+                    attributes.iter().map(|(name, value)| format!("[@{name}=\"{value}\"]")),
+                );
+                let is_safe = !target.contains('"');
+                is_safe.then(|| line("cibadmin --delete --xpath", [format!("//fencing-level{tests}")]))
+            }
+            Self::OrderAfterPromotion { service, clone } => {
+                let (first, then) = (format!("{clone}:promote"), format!("{service}:start"));
+                crm_line(
+                    "crm configure order",
+                    &[&format!("{service}-after-{clone}"), "Mandatory:", &first, &then],
+                )
+            }
+            Self::ColocateWithPromoted { service, clone, role } => {
+                let id = format!("{service}-with-{clone}");
+                crm_line("crm configure colocation", &[&id, "inf:", service, &format!("{clone}:{role}")])
+            }
         }
         .map(|command| vec![command])
     }
@@ -147,8 +245,8 @@ pub enum ClusterTool {
     Crmsh,
 }
 
-/// The commands that fix a finding, for a POSIX shell.
-#[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
+/// Commands that change the configuration, for a POSIX shell.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FixCommands {
     /// The commands for pcs.
     pub pcs: Vec<String>,
@@ -157,12 +255,12 @@ pub struct FixCommands {
 }
 
 impl FixCommands {
-    /// Returns the commands for one tool.
+    /// Returns the commands for one tool. Those of pcs stand in if crmsh cannot make the changes.
     #[must_use]
     pub fn for_tool(&self, tool: ClusterTool) -> &[String] {
         match tool {
-            ClusterTool::Pcs => &self.pcs,
-            ClusterTool::Crmsh => &self.crm,
+            ClusterTool::Crmsh if !self.crm.is_empty() => &self.crm,
+            ClusterTool::Pcs | ClusterTool::Crmsh => &self.pcs,
         }
     }
 }

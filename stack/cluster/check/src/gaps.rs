@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use fencelab_fenced::cib::{DevicePlacement, FenceResource, FencingCib};
 
 use crate::finding::{FindingRole, join_with_and};
-use crate::{CheckFinding, FindingKind, FixCommands, NodeFenceability, NodeReport, Severity};
+use crate::{CheckFinding, FindingKind, NodeFenceability, NodeReport, Severity};
 
 /// The node that is added to a fragment which names only one, so that some node can run the devices.
 pub(crate) const STAND_IN: &str = "another-node";
@@ -106,7 +106,7 @@ impl InputGaps {
             if let Some(doubt) = self.doubt(cib, finding) {
                 finding.severity = finding.severity.max(Severity::Unknown);
                 finding.reason = format!("{} This finding may be wrong, because {doubt}.", finding.reason);
-                finding.fix = FixCommands::default();
+                finding.changes.clear();
             }
         }
         // A missing part may hold a way to fence a node, so "no" stays only if its error has not been
@@ -116,6 +116,7 @@ impl InputGaps {
             errors.any(|error| error.kind == FindingKind::UnfenceableNode && error.nodes.contains(&node.name))
         };
         for node in nodes.iter_mut() {
+            node.others_keep_quorum.take_if(|_| !self.lists_all_nodes());
             if !self.missing.is_empty() && node.fenceable == NodeFenceability::No && !is_proven(node) {
                 node.fenceable = NodeFenceability::Unknown;
                 node.best_seconds = None;
@@ -202,6 +203,9 @@ impl InputGaps {
         if needs_no_options || finding.severity == Severity::Unknown {
             return None;
         }
+        if finding.kind == FindingKind::UnboundMount && !self.unapplied.is_empty() {
+            return Some(format!("fencelab could not apply {}", examples(&self.unapplied)));
+        }
         if let Some(id) = finding.devices.iter().find(|id| self.partial_devices.contains(*id)) {
             return Some(format!("the input may not show all options of {id}"));
         }
@@ -261,6 +265,7 @@ fn needed_parts(cib: &FencingCib, finding: &CheckFinding) -> &'static [ConfigPar
             &[Nodes, NodeAttributes, Levels, Constraints]
         }
         FindingKind::SplitFeeds if finding.devices.len() > 1 => &[NodeAttributes, Levels],
+        FindingKind::UnboundMount => &[Constraints],
         FindingKind::IdleAgent => &[NodeAttributes, Levels],
         FindingKind::UnusableDevice if !resources.iter().copied().any(is_disabled) => {
             &[Nodes, NodeAttributes, Constraints]

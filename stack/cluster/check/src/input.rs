@@ -9,6 +9,7 @@ mod content;
 mod corosync;
 mod crm;
 mod draft;
+mod edit;
 mod harmless;
 mod indirect;
 mod local;
@@ -34,9 +35,10 @@ use std::path::{Path, PathBuf};
 
 use fencelab_cib::Element;
 
-use crate::{ClusterTool, InputGaps, LogCollector};
+use crate::{Acceptance, ClusterTool, InputGaps, LogCollector};
 pub use content::{ClusterText, FileStart};
 use draft::InputDraft;
+pub(crate) use edit::{apply_changes, level_target};
 use paste::TextContent;
 use report::ReportFiles;
 pub(crate) use rule::has_unread;
@@ -110,6 +112,8 @@ pub struct CheckInput {
     pub corosync: Option<String>,
     /// Which files were used, which could not be, and what was assumed.
     pub remarks: Vec<String>,
+    /// The findings that the plan must leave alone. [`CheckReport::accept`](crate::CheckReport::accept) marks them.
+    pub accepted: Vec<Acceptance>,
 }
 
 impl CheckInput {

@@ -28,6 +28,7 @@ mod plugins;
 mod probe;
 mod quote;
 mod rehearsal;
+mod repair;
 mod report;
 mod rules;
 mod sbd;
@@ -56,6 +57,7 @@ pub use probe::{
     HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
+pub use repair::RepairPlan;
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
     ProbeReport, ProbedPlug, RouteDevice,

@@ -99,6 +99,7 @@ impl<'a> NodePlan<'a> {
         NodeReport {
             name: self.name.to_owned(),
             fenceable: self.fenceable,
+            others_keep_quorum: None,
             routes: routes.collect(),
             calls: calls.collect(),
             best_seconds: self.best.is_fenced.then_some(self.best.seconds),

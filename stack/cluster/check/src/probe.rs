@@ -34,8 +34,7 @@ pub use self::host::{
 use self::outcome::{PlugState, ProbeFailure};
 use self::session::{DeviceSession, LoginBudget, ReadAction};
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
-use crate::fix::FixCommands;
-use crate::log::CauseKind;
+use crate::log::{self, CauseKind};
 use crate::plan::NodePlan;
 use crate::report::{NodeFenceability, NodeReport, ProbeReport, ProbedPlug};
 use crate::rules::RuleContext;
@@ -74,13 +73,13 @@ impl<'a> Probe<'a> {
         Self { from: host.name(), results }
     }
 
-    /// Adds the findings of the probe, and removes the doubts that it has settled.
+    /// Adds the findings of the probe, removes the doubts that it has settled, and returns its answers.
     pub(crate) fn apply(
         &self,
         context: &RuleContext<'a>,
         findings: &mut Vec<CheckFinding>,
         nodes: &mut [NodeReport],
-    ) {
+    ) -> ProbeReport {
         findings.retain(|finding| {
             let is_doubt = [FindingKind::UnknownTargets, FindingKind::OldProtocol].contains(&finding.kind);
             !is_doubt || !finding.devices.iter().all(|id| self.has_answered(id))
@@ -88,10 +87,10 @@ impl<'a> Probe<'a> {
         // A BMC that has answered in IPMI 1.5 may not know IPMI 2.0, so that change could break it.
         for finding in findings.iter_mut().filter(|finding| finding.kind == FindingKind::OldProtocol) {
             if finding.devices.iter().any(|id| self.has_answered(id)) {
-                finding.fix = FixCommands::default();
+                finding.changes.clear();
             }
         }
-        findings::add_from_probe(self, context, findings);
+        let doubted_devices = findings::add_from_probe(self, context, findings);
 
         for (plan, node) in context.plans.iter().zip(nodes) {
             let has_route = plan.routes.iter().any(|route| route.iter().all(|id| self.knows(id, plan.name)));
@@ -108,6 +107,9 @@ impl<'a> Probe<'a> {
                 (node.fenceable, node.best_seconds, node.worst_seconds) = (NodeFenceability::No, None, None);
             }
         }
+
+        let plugs = self.results.iter().map(|(target, reading)| probed_plug(target, reading, context.root));
+        ProbeReport { from: self.from.clone(), plugs: plugs.collect(), doubted_devices }
     }
 
     fn has_other_doubt(&self, findings: &[CheckFinding], node: &str) -> bool {
@@ -135,14 +137,9 @@ impl<'a> Probe<'a> {
                 && matches!(reading.result, Ok(PlugState::On { .. } | PlugState::Off { .. }))
         })
     }
-
-    pub(crate) fn report(&self) -> ProbeReport {
-        let plugs = self.results.iter().map(|(target, reading)| probed_plug(target, reading));
-        ProbeReport { from: self.from.clone(), plugs: plugs.collect() }
-    }
 }
 
-fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading) -> ProbedPlug {
+fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading, root: &Element) -> ProbedPlug {
     let (state, cause) = match &reading.result {
         _ if reading.change.is_some() => ("failed", Some(CauseKind::BadOption.name())),
         Ok(PlugState::On { .. }) => ("on", None),
@@ -157,7 +154,9 @@ fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading) -> ProbedPlug {
         Err(failure) => ("failed", failure.cause()),
     };
     let nodes = target.nodes.iter().map(|node| (*node).to_owned()).collect();
-    ProbedPlug { device: target.candidate.id().to_owned(), nodes, state, cause }
+    let labels = reading.labels.own.iter().map(|it| log::quote_agent(&it.label, root)).collect();
+    let plug = target.candidate.plug.map(str::to_owned);
+    ProbedPlug { device: target.candidate.id().to_owned(), nodes, plug, labels, state, cause }
 }
 
 impl ProbeTarget<'_> {

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::finding::join_with_and;
 use crate::log::LogExplanation;
-use crate::{CheckFinding, LoggedFencing, ReportedVersion, Severity};
+use crate::{CheckFinding, LoggedFencing, RepairPlan, ReportedVersion, Severity};
 
 /// The result of a check. `{}` displays it as text.
 #[derive(Clone, Debug, Serialize)]
@@ -19,6 +19,8 @@ pub struct CheckReport {
     pub nodes: Vec<NodeReport>,
     /// The findings, the most severe first.
     pub findings: Vec<CheckFinding>,
+    /// What to do about the findings.
+    pub plan: RepairPlan,
     /// The fencings in the logs, the oldest first, and then the failures of devices.
     pub fencings: Vec<LoggedFencing>,
     /// The devices, each with the result of its rehearsal. It is empty without a rehearsal.
@@ -73,6 +75,9 @@ pub struct NodeReport {
     pub name: String,
     /// Whether it can be fenced.
     pub fenceable: NodeFenceability,
+    /// Whether the other nodes keep quorum if it is lost. It needs corosync.conf.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub others_keep_quorum: Option<bool>,
     /// The ways to fence it, in the order in which they are tried.
     pub routes: Vec<FencingRoute>,
     /// The runs of agents while all devices work.
@@ -135,6 +140,7 @@ impl CheckReport {
             verdict: CheckVerdict::Unknown,
             nodes: Vec::new(),
             findings: Vec::new(),
+            plan: RepairPlan::default(),
             fencings: Vec::new(),
             probe: None,
             rehearsals: Vec::new(),
@@ -156,6 +162,21 @@ impl CheckReport {
     /// Links the causes in the logs to the findings that fit them.
     pub(crate) fn link_causes(&mut self) {
         self.fencings.iter_mut().for_each(|fencing| fencing.link(&self.findings));
+    }
+
+    /// Returns the decisions of the plan, unless the answer has already said all that there is to do.
+    #[must_use]
+    pub fn shown_decisions(&self) -> &[String] {
+        match &self.plan.decisions[..] {
+            [only] if self.plan.fixes.is_empty() && only.ends_with(&self.answer().advice) => &[],
+            all => all,
+        }
+    }
+
+    /// Returns the notes that are worth showing. A check that passes leaves out those that need no action.
+    pub fn shown_notes(&self) -> impl Iterator<Item = &CheckFinding> {
+        let notes = self.findings.iter().filter(|finding| finding.severity == Severity::Note);
+        notes.filter(|note| self.verdict != CheckVerdict::Passed || !note.is_common())
     }
 
     /// Returns the counts of the findings in words, such as `1 error, 2 warnings`.
@@ -200,6 +221,9 @@ impl NodeReport {
         let times = times.map(|(best, worst)| format!("{best} s at best, {worst} s at worst{from_failure}"));
 
         match (self.fenceable, times) {
+            (NodeFenceability::Yes, Some(_)) if self.others_keep_quorum == Some(false) => {
+                "has a fence device, but its loss leaves the other nodes without quorum".to_owned()
+            }
             (NodeFenceability::Yes, Some(times)) => format!("fenced in {times}"),
             (NodeFenceability::Unknown, Some(times)) => {
                 format!("unknown; {times} if its devices know this node")
@@ -305,6 +329,9 @@ pub struct ProbeReport {
     pub from: String,
     /// The answer for each plug of each device.
     pub plugs: Vec<ProbedPlug>,
+    /// The devices that may switch the wrong machine, to judge by the labels. No plan may change them.
+    #[serde(skip)]
+    pub(crate) doubted_devices: Vec<String>,
 }
 
 /// What a device has answered about one plug.
@@ -314,8 +341,30 @@ pub struct ProbedPlug {
     pub device: String,
     /// The nodes that it fences with this plug.
     pub nodes: Vec<String>,
+    /// The plug, unless the device controls only one machine.
+    pub plug: Option<String>,
+    /// The names that the device has for that plug, or for its Redfish system.
+    pub labels: Vec<String>,
     /// `on`, `off`, `unknown-plug`, `failed` or `not-asked`.
     pub state: &'static str,
     /// The name of the cause of a failure, if exactly one was found.
     pub cause: Option<&'static str>,
+}
+
+impl ProbedPlug {
+    /// Returns the state with the plug and its label, such as `on, plug 3, labelled "cedar"`.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let mut parts = vec![self.state.to_owned()];
+        parts.extend(self.plug.as_ref().map(|plug| format!("plug {plug}")));
+        if !self.labels.is_empty() {
+            parts.push(format!(
+                "labelled {}",
+                join_with_and(self.labels.iter().map(|it| format!("\"{it}\"")))
+            ));
+        } else if ["on", "off"].contains(&self.state) {
+            parts.push("no label".to_owned());
+        }
+        parts.join(", ")
+    }
 }

@@ -16,11 +16,12 @@ const USUAL_METADATA: &str = "<resource-agent><parameter name='port'/><action na
                               <action name='reboot'/><action name='status'/><action name='list'/></resource-agent>";
 
 /// The options that select what an agent switches, besides the address and the plug.
-const SELECTORS: [&str; 17] = [
+const SELECTORS: [&str; 18] = [
     "ipport",
     "switch",
     "target",
     "systems_uri",
+    "redfish_uri",
     "managed",
     "serial_device",
     "multicast_address",
@@ -424,7 +425,11 @@ impl<'a> DeviceCandidate<'a> {
         let selector = |name| {
             let passed = self.argument.filter(|(passed, _)| *passed == name).map(|(_, value)| value);
             let is_implied = |value| {
-                name == "ipport" && Some(value) == default_port || name == "key" && Some(value) == self.plug
+                // Only the path of a system selects a machine.
+                name == "redfish_uri"
+                    && (!str::contains(value, "/Systems/") || self.options.explicit("systems_uri").is_some())
+                    || name == "ipport" && Some(value) == default_port
+                    || name == "key" && Some(value) == self.plug
             };
             passed.or(self.options.explicit(name)).filter(|value| !is_implied(*value))
         };

@@ -1,6 +1,6 @@
 //! Simulates the fencing of each node by the daemons of the other nodes, in virtual time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencelab_fenced::cib::{CibNode, DevicePlacement, NodeKind};
@@ -25,11 +25,11 @@ pub(crate) enum FailureScenario<'a> {
     Down(&'a str),
 }
 
-/// The configuration of each member's daemon, ready to simulate requests.
+/// Simulates requests on the daemons of the members.
 pub(crate) struct FencingSimulator<'a> {
     setup: &'a ClusterSetup,
     pub(crate) sbd: &'a SbdSetup,
-    members: BTreeMap<&'a str, FencerConfig>,
+    members: BTreeSet<&'a str>,
     pub(crate) action: FenceAction,
     pub(crate) timeout: u32,
 }
@@ -41,7 +41,7 @@ impl<'a> FencingSimulator<'a> {
         Self {
             setup,
             sbd,
-            members: setup.members().map(|name| (name, setup.cib.configuration(name))).collect(),
+            members: setup.members().collect(),
             action: setup.cib.options.fencing_action().unwrap_or(FenceAction::Reboot),
             timeout: setup.cib.options.fencing_timeout().unwrap_or(60),
         }
@@ -131,15 +131,75 @@ impl<'a> FencingSimulator<'a> {
 
     /// Simulates one request to fence the node of a plan.
     pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &FailureScenario<'_>) -> FencingTrace {
+        let groups = self.equal_members(plan, scenario);
+        let largest = groups.iter().map(Vec::len).max().unwrap_or_default();
+
+        // A device that fails is tried again from an equal member, but only until the request times out. So the
+        // simulation adds equal members only for as long as they change the result.
+        let mut count = 1;
+        let mut trace = self.play_with(plan, scenario, &groups, count);
+        while count < largest {
+            count *= 2;
+            let fewer = std::mem::replace(&mut trace, self.play_with(plan, scenario, &groups, count));
+            if (fewer.is_fenced, fewer.seconds) == (trace.is_fenced, trace.seconds) {
+                break;
+            }
+        }
+        trace
+    }
+
+    /// Returns the members that are up, in groups that have the same devices for the node of a plan.
+    fn equal_members(&self, plan: &NodePlan<'_>, scenario: &FailureScenario<'_>) -> Vec<Vec<&'a str>> {
         // The only member of a cluster has to fence itself.
-        let is_alone = self.members.len() == 1;
-        let is_up = |name: &str| {
-            (name != plan.name || is_alone)
-                && !matches!(scenario, FailureScenario::Down(down) if *down == name)
+        let is_up = |name: &&str| {
+            (*name != plan.name || self.members.len() == 1)
+                && !matches!(scenario, FailureScenario::Down(down) if down == name)
         };
-        let members = self.members.iter().filter(|(name, _)| is_up(name));
-        let members: BTreeMap<_, _> =
-            members.map(|(name, all)| ((*name).to_owned(), relevant_part(all, plan))).collect();
+        let is_alike = |left: &str, right: &str| {
+            let mut placements = plan.candidates.iter().map(|candidate| &candidate.resource.placements);
+            placements.all(|placements| placements.get(left) == placements.get(right))
+        };
+
+        let mut groups = Vec::<Vec<&str>>::new();
+        for name in self.members.iter().copied().filter(is_up) {
+            match groups.iter_mut().find(|group| is_alike(group[0], name)) {
+                Some(group) => group.push(name),
+                None => groups.push(vec![name]),
+            }
+        }
+        groups
+    }
+
+    /// Returns the configuration of a member, without the devices of other nodes, which would only cost time.
+    fn configuration(&self, member: &str, plan: &NodePlan<'_>) -> FencerConfig {
+        let mut configuration =
+            FencerConfig { topology: self.setup.cib.topology.clone(), ..FencerConfig::default() };
+        for resource in &self.setup.cib.devices {
+            match resource.placements.get(member) {
+                Some(DevicePlacement::Allowed(device)) if plan.candidate(&resource.id).is_some() => {
+                    configuration.devices.insert(resource.id.clone(), (**device).clone());
+                }
+                Some(DevicePlacement::Unreadable(device)) => {
+                    configuration.unreadable.insert(resource.id.clone(), device.clone());
+                }
+                _ => {}
+            }
+        }
+        configuration
+    }
+
+    /// Simulates a request on the first `count` members of each group.
+    fn play_with(
+        &self,
+        plan: &NodePlan<'_>,
+        scenario: &FailureScenario<'_>,
+        groups: &[Vec<&str>],
+        count: usize,
+    ) -> FencingTrace {
+        let is_alone = self.members.len() == 1;
+        let names = groups.iter().flat_map(|group| group.iter().take(count));
+        let members =
+            BTreeMap::from_iter(names.map(|name| ((*name).to_owned(), self.configuration(name, plan))));
         let Some(asked) = members.keys().next() else { return FencingTrace::default() };
         let request = DryRunRequest {
             timeout: self.timeout,
@@ -169,19 +229,6 @@ impl<'a> FencingSimulator<'a> {
             is_fenced: played.outcome.is_ok(),
             seconds: played.duration.as_secs(),
         }
-    }
-}
-
-/// Returns a configuration without the devices of other nodes, which would only cost time.
-fn relevant_part(all: &FencerConfig, plan: &NodePlan<'_>) -> FencerConfig {
-    let devices = plan
-        .candidates
-        .iter()
-        .filter_map(|candidate| Some((candidate.id().to_owned(), all.devices.get(candidate.id())?.clone())));
-    FencerConfig {
-        devices: devices.collect(),
-        unreadable: all.unreadable.clone(),
-        topology: all.topology.clone(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use fencelab_host::terminal::harmless;
 
-use crate::{CheckFinding, CheckReport, NodeReport, Severity, log};
+use crate::{CheckFinding, CheckReport, FixCommands, NodeReport, Severity, log};
 
 const WIDTH: usize = 100;
 
@@ -37,18 +37,49 @@ fn finding_lines(finding: &CheckFinding) -> Vec<String> {
     }
 
     let mut lines = vec![String::new(), heading(finding)];
+    lines.extend(wrap(&finding.reason));
+    if finding.severity == Severity::Note {
+        lines.extend(command_lines(&finding.fix));
+    }
+    lines
+}
+
+fn wrap(text: &str) -> Vec<String> {
+    let mut lines = Vec::new();
     let mut line = " ".to_owned();
-    for word in finding.reason.split(' ') {
+    for word in text.split(' ') {
         if line.len() > 1 && line.len() + word.len() >= WIDTH {
             lines.push(std::mem::replace(&mut line, " ".to_owned()));
         }
         line.extend([" ", word]);
     }
     lines.push(line);
-    lines.extend(finding.fix.pcs.iter().map(|command| format!("    {command}")));
-    if !finding.fix.crm.is_empty() && finding.fix.crm != finding.fix.pcs {
+    lines
+}
+
+fn command_lines(commands: &FixCommands) -> Vec<String> {
+    let mut lines = Vec::from_iter(commands.pcs.iter().map(|command| format!("    {command}")));
+    if !commands.crm.is_empty() {
         lines.push("  With crmsh:".to_owned());
-        lines.extend(finding.fix.crm.iter().map(|command| format!("    {command}")));
+        lines.extend(commands.crm.iter().map(|command| format!("    {command}")));
+    }
+    lines
+}
+
+fn plan_lines(report: &CheckReport) -> Vec<String> {
+    let (plan, decisions) = (&report.plan, report.shown_decisions());
+    let mut lines = Vec::new();
+    if !decisions.is_empty() {
+        lines.extend([String::new(), "Decide or supply first:".to_owned()]);
+        lines.extend(decisions.iter().flat_map(|decision| wrap(decision)));
+    }
+    if let Some(claim) = plan.claim() {
+        lines.extend([String::new(), "Plan:".to_owned()]);
+        lines.extend([claim].into_iter().chain(plan.request()).flat_map(|sentence| wrap(&sentence)));
+        lines.extend(command_lines(&plan.commands));
+    }
+    if !lines.is_empty() {
+        lines.push(String::new());
     }
     lines
 }
@@ -94,16 +125,18 @@ impl fmt::Display for CheckReport {
         if let Some(probe) = &self.probe {
             lines.extend([String::new(), format!("The real devices, asked from {}:", probe.from)]);
             lines.extend(
-                probe
-                    .plugs
-                    .iter()
-                    .map(|plug| format!("  {} for {}: {}", plug.device, plug.nodes.join(", "), plug.state)),
+                probe.plugs.iter().map(|plug| {
+                    format!("  {} for {}: {}", plug.device, plug.nodes.join(", "), plug.summary())
+                }),
             );
         }
 
-        lines.extend(findings_lines(self, &[Severity::Note]));
+        lines.extend(
+            self.shown_notes().filter(|note| self.fencing_of(note).is_none()).flat_map(finding_lines),
+        );
         lines.push(String::new());
         lines.extend(self.remarks.iter().cloned());
+        lines.extend(plan_lines(self));
         lines.push(format!("Result: {}.", self.summary()));
         lines.iter().try_for_each(|line| writeln!(f, "{}", harmless(line)))
     }

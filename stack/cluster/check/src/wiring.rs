@@ -12,14 +12,14 @@ use jiff::Zoned;
 
 pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
-use crate::check::{CheckError, check_configuration};
+use crate::check::{CheckError, ConfigurationCheck};
 use crate::input::has_unread;
 use crate::plugins::GluePlugin;
 use crate::rules::{RuleContext, wired_race};
 pub use crate::rules::{WiredRace, WiredRacer};
 use crate::sbd::{SbdAgent, SbdSetup, WATCHDOG_AGENT};
 use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence, plugin_hosts};
-use crate::{CheckInput, CheckReport, ClusterTool};
+use crate::{CheckInput, CheckReport, ClusterTool, FindingKind, Rehearser};
 
 /// The nodes and devices of a cluster. It holds secrets, so it cannot be printed.
 #[derive(Default)]
@@ -132,13 +132,14 @@ impl<'a> OutletClaim<'a> {
     }
 }
 
-/// Checks a configuration without a rehearsal, and returns its wiring with the result.
+/// Checks a configuration, and returns its wiring with the result.
 ///
 /// # Errors
 /// As for [`check()`](crate::check()).
 pub fn read_wiring(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
+    rehearse: Option<&Rehearser<'_>>,
     now: &Zoned,
 ) -> Result<(ClusterWiring, CheckReport), CheckError> {
     let mut wiring = ClusterWiring {
@@ -150,9 +151,19 @@ pub fn read_wiring(
         tool: input.tool.or(input.cib.as_ref().map(guess_tool)).unwrap_or_default(),
         ..ClusterWiring::default()
     };
-    let report = check_configuration(input, find_agent, None, None, now, &mut |context, sbd| {
-        wiring.add(context, sbd)
-    })?;
+    let check = ConfigurationCheck::new(&input, find_agent, now)?;
+    let mut report =
+        check.examine(check.cib.clone(), rehearse, None, &mut |context, sbd| wiring.add(context, sbd))?;
+
+    if let Some(race) = &mut wiring.race {
+        let mut with_race = report.clone();
+        if with_race.findings.iter().all(|finding| finding.kind != FindingKind::FenceRace) {
+            with_race.findings.push(race.finding.clone());
+        }
+        check.add_plan(&mut with_race);
+        race.plan = with_race.plan;
+    }
+    check.add_plan(&mut report);
     Ok((wiring, report))
 }
 

@@ -137,6 +137,12 @@ impl QuorumRules {
         Ok(rules)
     }
 
+    /// Returns whether `auto_tie_breaker` is in effect, so that nodes with equal votes can differ.
+    #[must_use]
+    pub fn has_tie_breaker(&self) -> bool {
+        self.tie_breaker.is_some()
+    }
+
     fn read_nodes(&mut self, file: &ConfSection) -> Result<(), ConfigError> {
         for node in file.sections("nodelist.node") {
             let by_address =

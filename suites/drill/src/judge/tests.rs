@@ -114,3 +114,13 @@ fn a_service_that_was_idle_need_not_run_but_must_not_run_twice() {
     );
     assert_eq!(summary("1 a started db, 2 b started db"), "db runs on a and b after 2 s");
 }
+
+#[test]
+fn a_node_local_service_may_stay_down_only_with_its_own_node() {
+    let local = || Service { is_node_local: true, ..Service::single("db") };
+
+    let own_node = "0 a hangs, 9 a power-off, 12 b fencing-succeeded a";
+    assert_eq!(summary_of(local(), &["a"], own_node), "a is fenced after 12 s; no service moves");
+    let other_node = "0 b hangs, 5 a stopped db, 9 b power-off, 12 a fencing-succeeded b";
+    assert_eq!(summary_of(local(), &["b"], other_node), "db stays down");
+}

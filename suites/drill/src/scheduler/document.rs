@@ -5,6 +5,7 @@ use std::fmt;
 
 use fencelab_cib::{Element, is_secret, is_true};
 
+use super::failures::PastedFailure;
 use super::placement::Placement;
 use crate::cib_parts::{entries, is_plain};
 use crate::difference::Difference;
@@ -47,7 +48,26 @@ impl GivenCib {
 
     /// Returns whether the status shows where the services run.
     pub(crate) fn shows_services(&self) -> bool {
-        !self.0.all("lrm_resource").is_empty()
+        self.0.all("lrm_rsc_op").len() > PastedFailure::all(&self.0).len()
+    }
+
+    /// Returns the ids of the services in a primitive, group, clone or bundle.
+    pub(crate) fn members_of(&self, id: &str) -> Vec<&str> {
+        let resources = ["primitive", "group", "clone", "bundle"].iter().flat_map(|kind| self.0.all(kind));
+        let named = resources.filter(|resource| resource.get("id") == id);
+        named.flat_map(|it| it.all("primitive").into_iter().chain([it])).map(|it| it.get("id")).collect()
+    }
+
+    /// Returns the difference for the failed actions in the status whose effect the drill cannot work out.
+    pub(crate) fn unapplied_failures(&self) -> Option<Difference> {
+        let mut failures = PastedFailure::all(&self.0);
+        failures.retain(|failure| !failure.is_applied(&self.0));
+        let names = join_with_and(failures.iter().map(PastedFailure::name));
+        let what =
+            format!("The status shows a failed action of {names}, and the drill cannot apply its effect.");
+        let advice =
+            "Repair and clean up the failed resources, or pass the CIB as XML, from `cibadmin --query`.";
+        (!failures.is_empty()).then(|| Difference::new(what).with_advice(advice))
     }
 
     /// Returns whether the whole cluster is in maintenance.
@@ -82,6 +102,7 @@ impl GivenCib {
             bring_online(&mut cib, member);
         }
         grant_tickets(&mut cib);
+        PastedFailure::all(&cib).iter().for_each(|failure| failure.apply(&mut cib));
 
         for service in services {
             for node in members {

@@ -49,6 +49,8 @@ pub(crate) enum Obstacle {
     /// A colocation or an order.
     Relation(String),
     Property(String),
+    /// The other nodes have no quorum without the lost one.
+    Quorum,
 }
 
 impl Obstacle {
@@ -60,8 +62,15 @@ impl Obstacle {
         let mut found = BTreeSet::from_iter(constraints.iter().filter_map(of_constraint));
         for state in cib.all("node_state") {
             found.extend(services.iter().flat_map(|service| of_status(cib, state, service)));
-            let names = status_attributes(state).filter(|(name, value)| is_blocking(name, value));
             let node = state.get("uname");
+            // A value in the status may hide the favourable one that the drill has given the node.
+            let entry = entries(cib, "nodes")
+                .into_iter()
+                .find(|entry| entry.get("uname") == node)
+                .unwrap_or_default();
+            let hides_another = |name: &str| entry.all("nvpair").iter().any(|pair| pair.get("name") == name);
+            let names = status_attributes(state)
+                .filter(|(name, value)| is_blocking(name, value) || hides_another(name));
             found.extend(
                 names.map(|(name, _)| Self::StatusAttribute { name: name.into(), node: node.into() }),
             );
@@ -123,11 +132,22 @@ impl Obstacle {
             Self::Property(name) => {
                 remove_children(cib, |it| it.name == "crm_config", |it| is_pair(it, name))
             }
+            Self::Quorum => {}
         }
     }
 
     pub(super) fn is_constraint(&self) -> bool {
         matches!(self, Self::Leftover(_) | Self::Location(_) | Self::Relation(_))
+    }
+
+    /// Returns whether it is a way in which administrators tie a service to one node.
+    pub(super) fn can_pin(&self) -> bool {
+        match self {
+            Self::Location(id) => !id.starts_with(DRBD_FENCE),
+            Self::Relation(_) => true,
+            Self::Property(name) => name == "symmetric-cluster",
+            _ => false,
+        }
     }
 
     /// Returns whether it is the meta attribute with which a resource is disabled.
@@ -147,16 +167,19 @@ impl Obstacle {
             Self::MetaAttribute { name, resource } => format!("the meta attribute {name} of {resource}"),
             Self::Ticket(name) => format!("the ticket {name}"),
             Self::Property(name) => format!("the property {name}"),
+            Self::Quorum => "the loss of quorum".to_owned(),
         }
     }
 
-    /// Returns what to do. It is a bare command only for what is left behind, because all else may protect data.
+    /// Returns what to do. It is a command only for what is left behind, because all else may protect data.
     pub(super) fn remedy(&self, tool: ClusterTool) -> String {
         let is_pcs = tool == ClusterTool::Pcs;
-        let delete =
-            |id| command(if is_pcs { "pcs constraint delete" } else { "crm configure delete" }, &[id]);
         match self {
-            Self::Leftover(id) => delete(id),
+            Self::Leftover(id) => {
+                command(if is_pcs { "pcs constraint delete" } else { "crm configure delete" }, &[id])
+            }
+            // The plan of `check` says how to keep it.
+            Self::Quorum => String::new(),
             Self::Failure { service, node } if is_pcs => {
                 command("pcs resource cleanup", &[service, &format!("node={node}")])
             }
@@ -187,10 +210,9 @@ impl Obstacle {
             Self::Location(id) if id.starts_with(DRBD_FENCE) => {
                 "Repair the replication. DRBD removes this constraint when the data is current.".to_owned()
             }
-            Self::Location(id) => format!(
-                "If the service can safely run on the nodes that {id} excludes, run `{}`.",
-                delete(id)
-            ),
+            Self::Location(id) => {
+                format!("If the service should fail over, it needs a second node that {id} allows.")
+            }
             Self::Relation(id) => {
                 format!(
                     "If {id} is intended, the service needs another node that satisfies \
@@ -287,7 +309,7 @@ fn names_in<'a>(owner: &'a Element, kind: &'a str, wanted: &'a [&str]) -> impl I
     names.filter(|name| wanted.contains(name)).map(str::to_owned)
 }
 
-fn counts_failures(name: &str, service: &str) -> bool {
+pub(super) fn counts_failures(name: &str, service: &str) -> bool {
     name.strip_prefix("fail-count-").is_some_and(|rest| rest.split(['#', ':']).next() == Some(service))
 }
 

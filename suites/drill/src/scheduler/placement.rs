@@ -94,6 +94,13 @@ impl Placement {
         self.is_available(service) && !(service.is_unique && has_lost_instance)
     }
 
+    /// Returns whether a service ran on the lost node, and still runs wherever else it did.
+    pub(super) fn has_lost_only(&self, service: &Service, lost: &str, after: &Self) -> bool {
+        let (before, after) = (self.places(service), after.places(service));
+        before.iter().any(|node| node == lost)
+            && before.iter().all(|node| node == lost || after.contains(node))
+    }
+
     pub(super) fn runs_on_any(&self, service: &Service, nodes: &[&str]) -> bool {
         self.instances(service).any(|(node, _)| nodes.contains(&node))
     }

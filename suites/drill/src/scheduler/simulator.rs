@@ -95,14 +95,14 @@ impl<'a> Simulator<'a> {
         let script = format!(
             "cd /tmp
              crm_simulate --quiet --simulate {failure} --xml-file {INPUT_FILE} --save-output after.xml \
-               --save-graph graph.xml >errors 2>&1 || {{ tail -n 1 errors; exit 1; }}
+               --save-graph graph.xml >errors 2>&1 || {{ cat errors; exit 1; }}
              echo '<result>'; cat after.xml graph.xml
              CIB_file=after.xml crm_mon --output-as xml --exclude all --include nodes,resources 2>/dev/null
              echo '</result>'"
         );
         let output = self.machine.run(0, &script)?;
         if !output.is_success {
-            return Err(DrillError::Unsupported(output.text.trim().chars().take(200).collect()));
+            return Err(DrillError::Unsupported(failure_reason(&output.text)));
         }
 
         let result =
@@ -125,6 +125,15 @@ impl<'a> Simulator<'a> {
             _ => Err(DrillError::Unsupported("crm_mon shows no resources".to_owned())),
         }
     }
+}
+
+/// Returns the last words of a `crm_simulate` that has failed. It prints none for an invalid transition.
+fn failure_reason(output: &str) -> String {
+    let last = output.lines().map(str::trim).rfind(|line| !line.is_empty());
+    let reason = last.unwrap_or(
+        "crm_simulate found an invalid transition, as it does for order constraints that form a loop",
+    );
+    reason.chars().take(200).collect()
 }
 
 fn read_actions(graph: &Element) -> BTreeSet<PlannedAction> {

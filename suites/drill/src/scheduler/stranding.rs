@@ -31,16 +31,21 @@ impl Stranding {
         format!("{} {} down", self.names(), if self.services.len() == 1 { "stays" } else { "stay" })
     }
 
-    /// Returns a sentence about the obstacles, with a blank before it, or nothing.
+    /// Returns the end of a sentence about the obstacles, such as `, because of the constraint apart`, or nothing.
     pub(crate) fn cause(&self) -> String {
         let obstacles = join_with_and(self.obstacles.iter().map(Obstacle::name));
         if obstacles.is_empty() {
             String::new()
         } else if self.explained == self.services {
-            format!(" The cause is {obstacles}.")
+            format!(", because of {obstacles}")
         } else {
-            format!(" For {}, the cause is {obstacles}.", names(&self.explained))
+            format!(", in the case of {} because of {obstacles}", names(&self.explained))
         }
+    }
+
+    /// Returns whether the services may be meant to stay down, because only deliberate settings are known to hold them.
+    pub(crate) fn may_be_intended(&self) -> bool {
+        self.obstacles.iter().all(Obstacle::can_pin)
     }
 
     /// Returns what to do about the obstacles, in a line for each.
@@ -52,8 +57,7 @@ impl Stranding {
         let mut lines = Vec::new();
         if !self.displaced.is_empty() {
             lines.push(format!(
-                "Keep {}, because {} would otherwise displace {}. If {1} is meant to stay down, disable it in the copy \
-                 of the CIB that you drill.",
+                "Keep {}, because {} would otherwise displace {}.",
                 join_with_and(constraints.iter().map(|it| it.name())),
                 names(&self.explained),
                 names(&self.displaced)
@@ -65,6 +69,7 @@ impl Stranding {
             lines.extend(constraints.iter().map(|constraint| constraint.remedy(tool)));
         }
         lines.extend(others.iter().map(|obstacle| obstacle.remedy(tool)));
+        lines.retain(|line| !line.is_empty());
         lines.dedup();
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
@@ -87,6 +92,14 @@ mod tests {
     fn the_advice_is_for_the_tool_of_the_cluster() {
         assert_eq!(banned().advice(ClusterTool::Pcs).unwrap(), "pcs constraint delete cli-ban");
         assert_eq!(banned().advice(ClusterTool::Crmsh).unwrap(), "crm configure delete cli-ban");
+    }
+
+    #[test]
+    fn a_constraint_that_somebody_wrote_is_not_deleted() {
+        let stranding = Stranding { obstacles: vec![Obstacle::Location("health".to_owned())], ..banned() };
+
+        assert!(!stranding.advice(ClusterTool::Pcs).unwrap().contains("delete"));
+        assert!(stranding.may_be_intended() && !banned().may_be_intended());
     }
 
     #[test]

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_check::ClusterTool;
 use fencelab_cib::{Element, is_secret};
 use fencelab_quorum::conf::ConfSection;
 
@@ -97,16 +96,17 @@ pub(super) fn of_options(id: &str, names: &[String]) -> Difference {
 }
 
 /// Returns the difference of a device that lacks these parts of a login.
-pub(super) fn of_login(id: &str, names: &[String], tool: ClusterTool) -> Difference {
-    let what =
-        format!("{id} lacks {}, so the drill used the login of the emulated device.", join_with_and(names));
-    let command = |name: &String| match tool {
-        ClusterTool::Pcs => format!("pcs stonith update {id} {name}={}", name.to_uppercase()),
-        ClusterTool::Crmsh => format!("crm resource param {id} set {name} {}", name.to_uppercase()),
-    };
-    Difference::new(what)
+pub(super) fn of_login(id: &str, names: &[String]) -> Difference {
+    let names = join_with_and(names);
+    Difference::new(format!("{id} lacks {names}, so the drill used the login of the emulated device."))
         .with_condition(format!("you give {id} a valid login"))
-        .with_advice(Vec::from_iter(names.iter().map(command)).join("\n"))
+        .with_advice(format!("Set {names} on {id}."))
+}
+
+pub(super) fn of_remote_node(name: &str) -> Difference {
+    Difference::new(format!(
+        "The drill cannot boot the remote node {name}, so it did not test the loss of that node."
+    ))
 }
 
 /// Returns what the booted corosync.conf lacks of the given one.
@@ -174,9 +174,7 @@ impl<'a> CibComparison<'a> {
 
     fn describe(&self, (kind, id): (&str, &str), names: &BTreeSet<&str>) -> Difference {
         if self.remote_nodes.contains(id) {
-            return Difference::new(format!(
-                "The drill cannot boot the remote node {id}, so it did not test the fencing of that node."
-            ));
+            return of_remote_node(id);
         }
 
         let noun = OWNERS.iter().find(|(name, _)| *name == kind).map_or("the resource", |(_, noun)| noun);

@@ -118,18 +118,19 @@ impl WorstRace {
             0 => "in the same second".to_owned(),
             seconds => format!("{seconds} s apart"),
         };
-        let mut text = format!(
+        format!(
             "The split ran with the worst case of the random delay (pcmk_delay_max), in which the \
-             nodes send their power commands {when}. The chance of that is 1 in {:.0}.",
+             nodes send their power commands {when}; the chance of that is 1 in {:.0}.",
             1.0 / self.chance
-        );
-        if self.near_chance > self.chance {
-            text += &format!(
-                " In {:.0}% of all splits, the commands are less than {NEAR_SECONDS} s apart, which can also be too close.",
-                (100.0 * self.near_chance).ceil()
-            );
-        }
-        text
+        )
+    }
+
+    /// Returns a sentence about the draws that are almost as bad, if there are any.
+    pub(crate) fn describe_near(&self) -> Option<String> {
+        let percent = (100.0 * self.near_chance).ceil();
+        (self.near_chance > self.chance).then(|| {
+            format!("In {percent:.0}% of all splits, the power commands are less than {NEAR_SECONDS} s apart, which can also be too close.")
+        })
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use fencelab_check::{ClusterTool, ClusterWiring, WiredDevice, WiredOutlet};
+use fencelab_check::{ClusterWiring, WiredDevice, WiredOutlet};
 use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
 use fencelab_devices::time::Pace;
@@ -36,7 +36,6 @@ pub(super) struct DeviceSetup {
     /// The index of each feed among those of its node, by the PDU and the plug.
     feeds: BTreeMap<(usize, String), usize>,
     pub(super) differences: Vec<Difference>,
-    tool: ClusterTool,
     /// The numbers of the devices that may be PDUs, and that count as switching the whole node.
     unknown_kinds: Vec<usize>,
     /// The resources whose options were changed in a harmless way, by the names of those options.
@@ -115,7 +114,7 @@ impl DeviceSetup {
         taken: &[IpAddr],
         book: &mut AddressBook,
     ) -> Result<Self, DrillError> {
-        let mut setup = Self { tool: wiring.tool, ..Self::default() };
+        let mut setup = Self::default();
         let mut users = Vec::new();
         for device in wiring.devices.iter().filter(|device| !device.is_of_sbd) {
             let user = DeviceUser::new(device);
@@ -312,7 +311,7 @@ impl DeviceSetup {
         let id = &user.device.id;
         let (harmless, others) = user.sort_changes(fitted);
         if !fitted.supplied_login.is_empty() {
-            self.differences.push(comparison::of_login(id, &fitted.supplied_login, self.tool));
+            self.differences.push(comparison::of_login(id, &fitted.supplied_login));
         }
         if !others.is_empty() {
             self.differences.push(comparison::of_options(id, &others));

@@ -1,15 +1,19 @@
 //! Fits a setup to the answers of Pacemaker's scheduler.
 
-use super::DrillSetup;
 use super::delays::WorstRace;
+use super::{DrillSetup, GivenCluster};
 use crate::harness::{ClusterBlueprint, pacemaker};
-use crate::scheduler::Forecast;
 use crate::wording::name_some;
 
 impl DrillSetup {
     /// Returns the setup that judges only the services which run, and that has no random delays.
-    pub(crate) fn with_forecast(&self, forecast: &Forecast) -> Self {
+    pub(crate) fn with_forecast(&self, given: &GivenCluster) -> Self {
+        let forecast = &given.forecast;
         let mut setup = Self { forecast: forecast.clone(), ..self.clone() };
+        setup
+            .services
+            .iter_mut()
+            .for_each(|service| service.is_node_local = given.is_node_local(&service.id));
         setup.idle = setup.services.extract_if(.., |service| !forecast.runs(&service.id)).collect();
         let elsewhere = setup.services.extract_if(.., |it| forecast.on_other_nodes.contains(&it.id));
         setup.simulated.extend(elsewhere);

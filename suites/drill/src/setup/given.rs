@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use fencelab_check::{CheckReport, ClusterTool, ClusterWiring, FindingKind};
+use fencelab_check::{CheckReport, ClusterTool, ClusterWiring, FindingKind, NodeFenceability};
 use fencelab_suites::StopHandle;
 
 use super::old_properties::UpgradedProperties;
 use super::resources::ResourceConverter;
 use super::system::{self, NodeSystem};
-use super::{SetupOptions, cib};
+use super::{SetupOptions, attributes, cib, comparison};
 use crate::DrillError;
 use crate::cib_parts::entries;
 use crate::difference::Difference;
@@ -25,6 +25,8 @@ pub(crate) struct GivenCluster {
     pub(crate) check: CheckReport,
     pub(crate) members: Vec<String>,
     pub(crate) tool: ClusterTool,
+    /// Whether the input shows how quorum is decided.
+    pub(crate) has_quorum_rules: bool,
     pub(crate) cib: GivenCib,
     /// The services that are enabled and managed.
     services: Vec<Service>,
@@ -32,6 +34,8 @@ pub(crate) struct GivenCluster {
     unjudged: Vec<ServiceRow>,
     system: NodeSystem,
     pub(crate) remarks: Vec<String>,
+    /// What the table and the verdict take for granted. It does not prevent a pass.
+    pub(crate) assumptions: Vec<String>,
     /// What prevents a pass, whatever is booted.
     pub(crate) differences: Vec<Difference>,
     /// The scheduler's answer. It is empty until the drill has asked.
@@ -40,7 +44,8 @@ pub(crate) struct GivenCluster {
 
 impl GivenCluster {
     pub(super) fn new(wiring: &ClusterWiring, check: &CheckReport, options: &SetupOptions) -> Self {
-        let given = cib::given_cib(wiring);
+        let mut given = cib::given_cib(wiring);
+        let (assumption, doubts) = describe_assumed(attributes::add_favourable(&mut given));
         let no_devices = BTreeMap::new();
         let mut converter = ResourceConverter::new(&given, &no_devices);
         converter.convert_all(&entries(&given, "resources"));
@@ -55,19 +60,45 @@ impl GivenCluster {
             check: check.clone(),
             members: wiring.members.clone(),
             tool: wiring.tool,
+            has_quorum_rules: wiring.corosync.is_some(),
             services: [services, simulated].concat(),
             unjudged: stopped.chain(unmanaged).collect(),
             system,
             remarks: upgraded.remarks,
+            assumptions: Vec::from_iter(assumption),
             differences: [
                 input_differences(wiring, check),
                 upgraded.differences,
                 status_differences(&cib, wiring),
+                remote_differences(wiring, check),
+                doubts,
             ]
             .concat(),
             cib,
             forecast: Forecast::default(),
         }
+    }
+
+    /// Marks the services in these resources as belonging to their nodes.
+    pub(crate) fn declare_node_local(&mut self, ids: &[String]) -> Result<(), DrillError> {
+        for id in ids {
+            let members = self.cib.members_of(id);
+            if members.is_empty() {
+                let known =
+                    Vec::from_iter(self.services.iter().map(|service| service.id.as_str())).join(", ");
+                return Err(DrillError::Usage(format!(
+                    "--node-local names {id}, which is not a resource; the services are {known}"
+                )));
+            }
+            for service in &mut self.services {
+                service.is_node_local |= members.contains(&service.id.as_str());
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_node_local(&self, id: &str) -> bool {
+        self.services.iter().any(|service| service.id == id && service.is_node_local)
     }
 
     /// Asks the scheduler. If it refuses the CIB, that is a difference and no error. `on_table` gets its table early.
@@ -86,10 +117,12 @@ impl GivenCluster {
             return Ok(());
         }
 
+        let holders = self.check.nodes.iter().filter(|node| node.others_keep_quorum == Some(false));
         let question = SchedulerQuestion {
             system: &self.system.root,
             cib: &self.cib,
             members: self.members.iter().map(String::as_str).collect(),
+            quorum_holders: holders.map(|node| node.name.as_str()).collect(),
             services: &self.services,
         };
         match scheduler::ask(&question, logs, stop, &|rows| on_table([rows, &self.unjudged].concat())) {
@@ -128,7 +161,7 @@ impl GivenCluster {
     fn describe_forecast(&mut self) {
         if let Some(stranding) = &self.forecast.never_started {
             let names = stranding.names();
-            let what = format!("Pacemaker would not start or promote {names}.{}", stranding.cause());
+            let what = format!("Pacemaker would not start or promote {names}{}.", stranding.cause());
             let disable = format!(
                 "If {names} need not run, disable each such service in \
                     the copy of the CIB that you drill."
@@ -140,7 +173,7 @@ impl GivenCluster {
             self.remarks
                 .push("The configuration has no services, so there is no table of services.".to_owned());
         } else if !self.cib.shows_services() {
-            let remark = "The input does not show where the services run now, so \
+            let remark = "Only the status section of a CIB shows the drill where the services run now, so \
                  Pacemaker's scheduler chose their nodes.";
             self.remarks.push(remark.to_owned());
         }
@@ -150,8 +183,8 @@ impl GivenCluster {
                 "These services depend on a disabled service, so the drill does not judge them: {ids}."
             ));
         }
-        if self.services.iter().any(|it| it.promoted_max.is_some() || it.attributes.are_of_replication) {
-            self.remarks.push(
+        if self.services.iter().any(|it| it.promoted_max.is_some()) {
+            self.assumptions.push(
                 "The drill assumes that replication is healthy, unless a promotion score says otherwise."
                     .to_owned(),
             );
@@ -190,10 +223,46 @@ fn input_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Differe
     differences
 }
 
+/// Returns the sentence about the attributes that have got a favourable value, and a difference for each one in doubt.
+fn describe_assumed(assumed: Vec<attributes::AssumedAttribute>) -> (Option<String>, Vec<Difference>) {
+    let (mut names, mut differences) = (Vec::new(), Vec::new());
+    for attributes::AssumedAttribute { name, doubt } in assumed {
+        let Some(doubt) = doubt else {
+            names.push(name);
+            continue;
+        };
+        let what = format!(
+            "A constraint reads the node attribute {name}. The drill gave it a favourable value, but {doubt}."
+        );
+        let advice = format!(
+            "Check that something sets {name} on the nodes, and pass a CIB whose status section shows it."
+        );
+        differences.push(
+            Difference::new(what)
+                .with_condition(format!("the nodes have a favourable {name}"))
+                .with_advice(advice),
+        );
+    }
+
+    let sentence = format!(
+        "The input does not show the node {} {}, so the drill assumes a value with which the constraints let services run.",
+        if names.len() == 1 { "attribute" } else { "attributes" },
+        join_with_and(&names)
+    );
+    ((!names.is_empty()).then_some(sentence), differences)
+}
+
+fn remote_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Difference> {
+    let others = check.nodes.iter().filter(|node| !wiring.members.contains(&node.name));
+    let remote = others.filter(|node| node.fenceable != NodeFenceability::Guest);
+    remote.map(|node| comparison::of_remote_node(&node.name)).collect()
+}
+
 /// Returns the signs that the CIB was saved at an unusual moment.
 fn status_differences(cib: &GivenCib, wiring: &ClusterWiring) -> Vec<Difference> {
     let members = || wiring.members.iter().map(String::as_str);
     let mut differences = Vec::from_iter(cib.maintenance(members()));
+    differences.extend(cib.unapplied_failures());
     if cib.is_in_maintenance() {
         differences.push(Difference::in_input(
             "maintenance-mode is set, so Pacemaker does not start or recover any service.",

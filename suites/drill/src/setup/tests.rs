@@ -10,7 +10,7 @@ const DUMP: &str = "Timeout (watchdog) : 15\nTimeout (msgwait)  : 30\n";
 fn wiring_of(text: &str) -> ClusterWiring {
     let mut reader = InputReader::default();
     reader.add_stream("test", text.as_bytes()).unwrap();
-    read_wiring(reader.finish().unwrap(), &known_agent, &jiff::Zoned::now()).unwrap().0
+    read_wiring(reader.finish().unwrap(), &known_agent, None, &jiff::Zoned::now()).unwrap().0
 }
 
 /// Returns the differences of a CIB with the nodes `a` and `b`, and without devices that can be emulated.
@@ -75,7 +75,7 @@ fn whatever_else_is_dropped_is_a_difference() {
         ),
         (
             service("") + r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>"#,
-            "The drill cannot boot the remote node far, so it did not test the fencing of that node.",
+            "The drill cannot boot the remote node far, so it did not test the loss of that node.",
         ),
         (
             service(

@@ -335,8 +335,11 @@ impl CibDraft {
             let is_redefined = has_same(old, &["id"]) && !has_generated_id(&new);
             !is_repeated && !is_redefined
         });
-        if entries.iter().any(|old| old.get("id") == new.get("id")) {
-            new.set("id", format!("{}-{}", new.get("id"), entries.len()));
+        // pcs appends the first number that makes the id unique.
+        let (wanted, mut number) = (new.get("id").to_owned(), 0);
+        while entries.iter().any(|old| old.get("id") == new.get("id")) {
+            number += 1;
+            new.set("id", format!("{wanted}-{number}"));
         }
         entries.push(new);
     }

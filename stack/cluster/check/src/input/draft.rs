@@ -262,6 +262,7 @@ impl InputDraft {
             logs: self.logs,
             corosync,
             remarks: self.remarks,
+            accepted: Vec::new(),
         }
     }
 

@@ -216,10 +216,10 @@ impl StatusDraft {
     /// ```
     fn read_failure(&mut self, line: &str) -> bool {
         let numbered = pattern!(
-            r"^(?<id>[\w.-]+?)(?::\d+)?_(?<action>start|stop|monitor)_(?<interval>\d+) (?:on |\(node=)(?<node>[\w.-]+)(?<rest>.*)"
+            r"^(?<id>[\w.-]+?)(?::\d+)?_(?<action>start|stop|monitor|promote|demote|migrate_to|migrate_from|notify|reload(?:-agent)?)_(?<interval>\d+) (?:on |\(node=)(?<node>[\w.-]+)(?<rest>.*)"
         );
         let worded = pattern!(
-            r"^(?<id>[\w.-]+) (?:(?<every>\w+)-interval )?(?<action>start|stop|monitor|probe) on (?<node>[\w.-]+) (?<rest>(?:returned '|could not be executed).*)"
+            r"^(?<id>[\w.-]+) (?:(?<every>\w+)-interval )?(?<action>start|stop|monitor|probe|promote|demote|migrate_to|migrate_from|notify|reload(?:-agent)?) on (?<node>[\w.-]+) (?<rest>(?:returned '|could not be executed).*)"
         );
         let Some(found) = numbered.captures(line).or_else(|| worded.captures(line)) else { return false };
         let rest = &found["rest"];

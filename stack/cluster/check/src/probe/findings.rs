@@ -7,57 +7,32 @@ use super::experiments::OptionChange;
 use super::outcome::{ListedPlug, PlugState};
 use super::{Probe, ProbeTarget, failures, is_online, labels, systems};
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
-use crate::fix::{ConfigChange, FixCommands};
+use crate::fix::ConfigChange;
 use crate::log;
 use crate::rules::RuleContext;
 
 /// The number of a device's plugs that a finding shows.
 const PLUGS_SHOWN: usize = 12;
 
-/// What a finding means for the fixes of a device that has failed so far.
-#[derive(Clone, Copy, Eq, PartialEq)]
-enum FixRisk {
-    /// Once the device answers, it switches the wrong machine, or reports a success without switching.
-    Harmful,
-    /// The finding's own fix makes the device answer.
-    Enabling,
-    Unrelated,
-}
-
-fn fix_risk(kind: FindingKind) -> FixRisk {
-    use FindingKind::*;
-
-    match kind {
-        SharedPlug | CrossedNames | LyingOption | RehearsalLied | PlugOff => FixRisk::Harmful,
-        InvalidValue | MissingOption | NoLogin | OldProtocol | ProbeFailed | RehearsalFailed
-        | UnusableAddress => FixRisk::Enabling,
-        FencingFailed | FencingDisabled | UnfenceableNode | UnknownNode | BrokenLevel | SplitFeeds
-        | VictimOnly | UnusableDevice | IdleAgent | UnsafeSbd | BrokenSbd | PlugUnknown | SingleFailure
-        | FencingTrouble | FenceRace | FenceLoop | NoQuorum | ShortTimeout | UnknownOption
-        | InvalidOption | IgnoredOption | UnsafeOption | SbdSetting | NoUnfencing | ReservationSetting
-        | FailedDevice | UnknownVersion | UnknownTargets | LogIncomplete | UnknownAgent | NotEvaluated
-        | LyingAgent | ReservationOnly | RecommendedValue | SbdNotChecked | SharedPower => FixRisk::Unrelated,
-    }
-}
-
-/// Removes the commands that would make a device work while it would then switch the wrong machine.
+/// Removes the fixes that would make a device work while it would then switch the wrong machine. The plan could order
+/// them after a fix with a placeholder, but only another probe can show that the device is then right.
 fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
-    let harmful =
-        findings.iter().filter(|it| fix_risk(it.kind) == FixRisk::Harmful && it.severity != Severity::Note);
+    let harmful = findings.iter().filter(|it| it.kind.is_harmful() && it.severity != Severity::Note);
     let devices = BTreeSet::from_iter(harmful.flat_map(|finding| finding.devices.clone()));
-    for finding in findings.iter_mut().filter(|finding| fix_risk(finding.kind) == FixRisk::Enabling) {
+    for finding in findings.iter_mut().filter(|finding| !finding.kind.is_harmful()) {
         if finding.devices.iter().any(|id| devices.contains(id)) {
-            finding.fix = FixCommands::default();
+            finding.changes.clear();
         }
     }
 }
 
-/// Adds the findings of a probe to those of the rules and of the rehearsal, and removes the commands that would do harm.
+/// Adds the findings of a probe to those of the rules and of the rehearsal. Returns the devices that may switch the
+/// wrong machine, to judge by the labels.
 pub(super) fn add_from_probe<'a>(
     probe: &Probe<'a>,
     context: &RuleContext<'a>,
     findings: &mut Vec<CheckFinding>,
-) {
+) -> Vec<String> {
     let mut doubted_nodes = BTreeSet::new();
     for (target, reading) in &probe.results {
         if let Some(mislabelling) = labels::compare(probe, target, &reading.labels, context) {
@@ -72,14 +47,7 @@ pub(super) fn add_from_probe<'a>(
 
     findings.extend(from_results(probe, context, findings, &doubted));
     withhold_harmful_fixes(findings);
-
-    // Any change, even to a timeout, could be the last thing that keeps such a device from fencing the wrong node.
-    for finding in findings {
-        let enables_fencing = finding.kind == FindingKind::FencingDisabled && !doubted.is_empty();
-        if enables_fencing || finding.devices.iter().any(|id| doubted.contains(id.as_str())) {
-            finding.fix = FixCommands::default();
-        }
-    }
+    doubted.into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the findings for the states and the failures of the plugs. `known` has all findings so far, and `doubted`
@@ -133,9 +101,8 @@ fn works_with(
     probed: &[CheckFinding],
     doubted: &BTreeSet<&str>,
 ) -> CheckFinding {
-    let harmful = known
-        .iter()
-        .filter(|finding| fix_risk(finding.kind) == FixRisk::Harmful && finding.severity != Severity::Note);
+    let harmful =
+        known.iter().filter(|finding| finding.kind.is_harmful() && finding.severity != Severity::Note);
     let probed = probed.iter().filter(|finding| finding.severity != Severity::Note);
     let obstacles = harmful.chain(probed).filter(|finding| finding.devices.iter().any(|other| other == id));
     let mut obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));

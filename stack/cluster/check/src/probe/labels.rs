@@ -102,10 +102,11 @@ fn named_nodes<'a>(label: &str, context: &RuleContext<'a>) -> Vec<&'a str> {
     let spaced = pattern!(r"([a-z0-9])([A-Z])").replace_all(label, "$1 $2");
     let parts = Vec::from_iter(label.split('.').chain(spaced.split('.')));
     let names = context.plans.iter().map(|plan| plan.name);
-    let named = Vec::from_iter(names.filter(|name| parts.iter().any(|part| mentions(part, name))));
+    let named = Vec::from_iter(names.filter(|name| parts.iter().any(|part| context.names.is_in(part, name))));
 
     // The label `db-2` names the node `db-2`, and not also the node `db`.
+    let contains = |long: &str, short: &str| mentions(context.names.core(long), context.names.core(short));
     let is_part_of_another =
-        |name: &str| named.iter().any(|long| mentions(long, name) && !mentions(name, long));
+        |name: &str| named.iter().any(|long| contains(long, name) && !contains(name, long));
     named.iter().copied().filter(|name| !is_part_of_another(name)).collect()
 }

@@ -230,6 +230,19 @@ fn an_online_node_whose_plug_is_off_is_an_error() {
 }
 
 #[test]
+fn each_node_is_shown_with_the_label_of_its_plug() {
+    let (report, _) = probe(PDU, |input| {
+        if input.ends_with("action=list\n") { (0, "1,rack 7\n2,n2\n3") } else { (0, "Status: ON") }
+    });
+
+    let summaries = Vec::from_iter(report.probe.unwrap().plugs.iter().map(|plug| plug.summary()));
+    assert_eq!(
+        summaries,
+        [r#"on, plug 1, labelled "rack 7""#, r#"on, plug 2, labelled "n2""#, "on, plug 3, no label"]
+    );
+}
+
+#[test]
 fn no_option_can_choose_the_action() {
     let device = format!(
         "{PDU} action=off Option=off pcmk_status_action=off pcmk_monitor_action=reboot pcmk_list_action=off"

@@ -1,5 +1,6 @@
 //! The rule for addresses that cannot work, or that die with the node which they are to fence.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::RuleContext;
@@ -13,11 +14,12 @@ const APPEND_PORT: [&str; 5] =
     ["fence_cisco_ucs", "fence_pve", "fence_rhevm", "fence_vmware_rest", "fence_vmware_soap"];
 
 pub(super) fn unusable(context: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let hosts = node_hosts(context);
     let mut findings = Vec::new();
     for plan in context.plans {
         for candidate in plan.used() {
             let flaw = wrong_form(candidate).or_else(|| wrong_number(candidate)).map(str::to_owned);
-            let Some(flaw) = flaw.or_else(|| belongs_to_node(context, candidate, plan.name)) else {
+            let Some(flaw) = flaw.or_else(|| belongs_to_node(&hosts, candidate, plan.name)) else {
                 continue;
             };
 
@@ -86,7 +88,7 @@ fn wrong_number(candidate: &DeviceCandidate<'_>) -> Option<&'static str> {
 }
 
 fn belongs_to_node(
-    context: &RuleContext<'_>,
+    hosts: &BTreeMap<String, &str>,
     candidate: &DeviceCandidate<'_>,
     target: &str,
 ) -> Option<String> {
@@ -95,8 +97,8 @@ fn belongs_to_node(
         return None;
     }
 
-    let host = host_of(candidate.address?);
-    if has_address(context, target, host) {
+    let owner = *hosts.get(&canonical(host_of(candidate.address?)))?;
+    if owner == target {
         return Some(format!(
             "is the address of {target} itself, so nothing will answer at that address once {target} has failed"
         ));
@@ -106,29 +108,31 @@ fn belongs_to_node(
     if candidate.hardware != HardwareKind::Bmc || candidate.options.explicit("ipport").is_some() {
         return None;
     }
-    let owner = context.plans.iter().find(|plan| has_address(context, plan.name, host))?;
-    Some(format!("is the address of the node {}, and not that of a BMC", owner.name))
+    Some(format!("is the address of the node {owner}, and not that of a BMC"))
 }
 
-/// Returns whether a host is the name of a node, or one of its links in corosync.conf.
-fn has_address(context: &RuleContext<'_>, node: &str, host: &str) -> bool {
-    let mut members = context.root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node"));
-    let id = members.find(|member| member.get("uname") == node).map(|member| member.get("id"));
+/// Returns the name of each node and its links in corosync.conf, each with that node.
+fn node_hosts<'a>(context: &RuleContext<'a>) -> BTreeMap<String, &'a str> {
+    let members = Vec::from_iter(context.root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node")));
+    let entries =
+        Vec::from_iter(context.corosync.into_iter().flat_map(|file| file.sections("nodelist.node")));
 
-    let entries = context.corosync.into_iter().flat_map(|file| file.sections("nodelist.node"));
-    let own = entries.filter(|entry| match entry.get("name") {
-        Some(name) => name.eq_ignore_ascii_case(node),
-        None => entry.get("ring0_addr") == Some(node) || id.is_some() && entry.get("nodeid") == id,
-    });
-    let links = own.flat_map(|entry| entry.options()).filter(|(name, _)| name.ends_with("_addr"));
-    links.map(|(_, address)| address).chain([node]).any(|address| is_same_host(address, host))
-}
-
-fn is_same_host(first: &str, second: &str) -> bool {
-    match (first.parse::<IpAddr>(), second.parse::<IpAddr>()) {
-        (Ok(first), Ok(second)) => first == second,
-        _ => first.eq_ignore_ascii_case(second),
+    let mut hosts = BTreeMap::new();
+    for node in context.plans.iter().map(|plan| plan.name) {
+        let id = members.iter().find(|member| member.get("uname") == node).map(|member| member.get("id"));
+        let own = entries.iter().filter(|entry| match entry.get("name") {
+            Some(name) => name.eq_ignore_ascii_case(node),
+            None => entry.get("ring0_addr") == Some(node) || id.is_some() && entry.get("nodeid") == id,
+        });
+        let links = own.flat_map(|entry| entry.options()).filter(|(name, _)| name.ends_with("_addr"));
+        hosts.extend(links.map(|(_, address)| address).chain([node]).map(|host| (canonical(host), node)));
     }
+    hosts
+}
+
+/// Returns one spelling for all spellings of a host.
+fn canonical(host: &str) -> String {
+    host.parse::<IpAddr>().map_or_else(|_| host.to_ascii_lowercase(), |address| address.to_string())
 }
 
 /// Returns an address without its port and brackets.

@@ -3,11 +3,11 @@
 use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::{DevicePlacement, RenamedOption};
 
-use super::remedies::{add_node, add_route, allow_elsewhere, limit_to_owner, set_levels};
+use super::remedies::{add_node, add_route, allow_elsewhere, deliberate_bans, limit_to_owner, set_levels};
 use super::{RuleContext, names, options, plugs};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
-use crate::fix::{ConfigChange, FixCommands};
+use crate::fix::ConfigChange;
 use crate::ownership::OwnDevice;
 use crate::plan::NodePlan;
 use crate::report::NodeFenceability;
@@ -51,7 +51,7 @@ pub(super) fn unfenceable_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> 
             "Nothing can fence {}: {cause}. If that node fails, its resources are not recovered.",
             plan.name
         );
-        CheckFinding { fix, ..CheckFinding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]) }
+        CheckFinding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]).fixed_by(fix)
     };
     unfenceable.into_iter().map(finding).collect()
 }
@@ -62,7 +62,7 @@ fn explain_unfenceable(
     context: &RuleContext<'_>,
     plan: &NodePlan<'_>,
     causes: &[CheckFinding],
-) -> (String, FixCommands) {
+) -> (String, Vec<ConfigChange>) {
     let switches = |candidate: &&DeviceCandidate<'_>| candidate.hardware != HardwareKind::CrashWatcher;
     // The node has a device, but no other node may run it.
     let stranded: Vec<_> =
@@ -90,7 +90,7 @@ fn explain_unfenceable(
         _ => finding.nodes.iter().any(|node| node == plan.name),
     };
     if let Some(finding) = causes.iter().find(explains) {
-        return (cause.to_owned(), finding.fix.clone());
+        return (cause.to_owned(), finding.changes.clone());
     }
     // Another node has several BMCs, and one of them may be this node's.
     let mut peers = context.plans.iter().map(|peer| (peer.name, peer.rival_bmcs()));
@@ -110,9 +110,9 @@ fn explain_unfenceable(
     if plan.levels.is_empty()
         && let Some(finding) = causes.iter().find(is_unclaimed)
     {
-        return (cause.to_owned(), finding.fix.clone());
+        return (cause.to_owned(), finding.changes.clone());
     }
-    (cause.to_owned(), one_more_route(context, plan).into_iter().collect())
+    (cause.to_owned(), one_more_route(context, plan))
 }
 
 /// Returns the changes that add a level with the node's unused devices, or else with new ones.
@@ -164,6 +164,13 @@ pub(super) fn misplaced_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> 
                     format!("No node can run {id}, because {cause}."),
                 )
                 .fixed_by(allow_elsewhere(context, candidate, None))
+            };
+            let finding = match deliberate_bans(context, candidate)[..] {
+                [] => finding,
+                ref rules => finding.remedy(format!(
+                    "The cause is {}, which may protect other resources. Correct the node attribute that it reads, or exempt {id} from it.",
+                    join_with_and(rules.iter().map(|rule| format!("the constraint {rule}")))
+                )),
             };
             findings.push(finding.devices([id]));
         }

@@ -96,6 +96,28 @@ pub(super) fn weak_privileges(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     context.plans.iter().flat_map(|plan| plan.used()).filter_map(finding_for_device).collect()
 }
 
+/// Finds the devices that have the path of a Redfish system in the option for the root of the service.
+pub(super) fn misplaced_systems(context: &RuleContext<'_>) -> Vec<CheckFinding> {
+    context.plans.iter().flat_map(|plan| plan.used()).filter_map(misplaced_system).collect()
+}
+
+fn misplaced_system(candidate: &DeviceCandidate<'_>) -> Option<CheckFinding> {
+    let (id, given) = (candidate.id(), &candidate.device.parameters);
+    let (name, path) = ["redfish_uri", "redfish-uri"].into_iter().find_map(|it| given.get_key_value(it))?;
+    let is_system = pattern!(r"^[\w/.-]*/Systems/[\w.-]+/?$").is_match(path);
+    if !is_system || candidate.options.explicit("systems_uri").is_some() {
+        return None;
+    }
+
+    let reason = format!(
+        "The {name} of {id} is the path of a system, but the agent expects the root of the service there, so it will fail."
+    );
+    let change = ConfigChange::options(id, [(name.as_str(), ""), ("systems_uri", path.as_str())]);
+    let finding =
+        CheckFinding::new(FindingKind::InvalidValue, reason).remedy("Move the path to systems_uri.");
+    Some(finding.devices([id]).fixed_by([change]))
+}
+
 fn allowed_device(placement: &DevicePlacement) -> Option<&Device> {
     if let DevicePlacement::Allowed(device) = placement { Some(device) } else { None }
 }

@@ -5,16 +5,18 @@ use std::collections::BTreeSet;
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind};
 use crate::plan::NodePlan;
-
-/// The words that stand in a printed command for what only the administrator knows.
-const PLACEHOLDERS: [&str; 4] = ["ADDRESS", "NODE", "PLUG", "VALUE"];
+use crate::repair::is_placeholder;
 
 pub(super) fn unfilled(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut found = BTreeSet::new();
     for candidate in context.plans.iter().flat_map(NodePlan::used) {
         let values = candidate.device.parameters.values().map(String::as_str).chain(candidate.plugs());
-        found
-            .extend(values.filter(|value| PLACEHOLDERS.contains(value)).map(|value| (candidate.id(), value)));
+        // Some devices have an account that is really called USER.
+        found.extend(
+            values
+                .filter(|value| is_placeholder(value) && *value != "USER")
+                .map(|value| (candidate.id(), value)),
+        );
     }
 
     let finding = |(id, word)| {

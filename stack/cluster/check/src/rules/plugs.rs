@@ -6,7 +6,7 @@ use fencelab_fenced::FenceAction;
 
 use super::RuleContext;
 use super::options::{default_command, one_device_for_each_plug};
-use super::remedies::{ask_for_plugs, limit_to_owner, set_levels, static_check};
+use super::remedies::{ask_for_plugs, limit_to, set_levels, static_check};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
@@ -120,8 +120,24 @@ fn separate(context: &RuleContext<'_>, candidate: &DeviceCandidate<'_>, nodes: &
         }
         // A device without a plug, such as a BMC, must have the wrong address.
         None if is_for_one => ConfigChange::option(id, candidate.address_option(), "ADDRESS"),
-        _ => limit_to_owner(candidate),
+        _ => limit_to(candidate, only_node_without_bmc(context, candidate, nodes)),
     }
+}
+
+/// Returns the node that a BMC without a host list must belong to, because each of its other nodes has its own BMC.
+fn only_node_without_bmc<'a>(
+    context: &RuleContext<'a>,
+    bmc: &DeviceCandidate<'_>,
+    nodes: &[&str],
+) -> Option<&'a str> {
+    let is_own_bmc = |other: &DeviceCandidate<'_>| {
+        other.hardware == HardwareKind::Bmc && other.claim == TargetClaim::Named
+    };
+    let users = context.plans.iter().filter(|plan| nodes.contains(&plan.name));
+    let [only] = Vec::from_iter(users.filter(|plan| !plan.candidates.iter().any(is_own_bmc)))[..] else {
+        return None;
+    };
+    (bmc.hardware == HardwareKind::Bmc && bmc.claim != TargetClaim::Named).then_some(only.name)
 }
 
 /// Finds nodes with a level that switches off only some of their power feeds or storage paths.

@@ -1,4 +1,4 @@
-//! The rule for clusters of two nodes, which may both fence, or neither, when they lose contact.
+//! The rule for clusters of two nodes, which may both fence when they lose contact.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,9 @@ use super::names::map_entry;
 use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
-use crate::fix::{ConfigChange, FixCommands};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
+use crate::repair::RepairPlan;
 use crate::setup::DeviceCandidate;
 use crate::version::knows_delay_maps;
 
@@ -43,8 +44,9 @@ pub(super) fn quorate_halves(rules: &QuorumRules) -> usize {
 pub struct WiredRace {
     /// The two nodes.
     pub racers: [WiredRacer; 2],
-    /// The commands that give the first node a fixed head start.
-    pub fix: FixCommands,
+    /// The plan for the cluster if even a random delay counts as a race. It gives the first node a fixed head start.
+    pub plan: RepairPlan,
+    pub(crate) finding: CheckFinding,
 }
 
 /// The time at which the power command for a node is sent, in seconds after the request.
@@ -67,7 +69,7 @@ pub(crate) fn wired_race(context: &RuleContext<'_>) -> Option<WiredRace> {
         return None;
     }
     let racers = [command_time(context, first)?, command_time(context, second)?];
-    Some(WiredRace { racers, fix: fence_race(context, first, second).fix })
+    Some(WiredRace { racers, plan: RepairPlan::default(), finding: fence_race(context, first, second) })
 }
 
 fn member_plans<'a>(context: &RuleContext<'a>) -> Vec<&'a NodePlan<'a>> {
@@ -132,15 +134,11 @@ pub(super) fn ignored_delay_maps(context: &RuleContext<'_>) -> Vec<CheckFinding>
     vec![CheckFinding::new(FindingKind::IgnoredOption, reason).devices(ids).into_note()]
 }
 
-/// Finds that neither of two nodes has quorum alone, or that both would fence at the same time.
+/// Finds that both of two nodes would fence at the same time.
 pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let [first, second] = member_plans(context)[..] else { return Vec::new() };
-    match fencing_nodes(context) {
-        0 => vec![no_quorum(first, second)],
-        1 => Vec::new(),
-        _ if is_race(context, first, second) => vec![fence_race(context, first, second)],
-        _ => Vec::new(),
-    }
+    let has_race = fencing_nodes(context) == 2 && is_race(context, first, second);
+    Vec::from_iter(has_race.then(|| fence_race(context, first, second)))
 }
 
 /// Finds two nodes that fence each other in turn for as long as the network stays split.
@@ -183,23 +181,10 @@ fn loop_without_quorum(context: &RuleContext<'_>) -> CheckFinding {
         Some(0) => finding
             .remedy("Set two_node: 1 in corosync.conf, or add a quorum device. Then set no-quorum-policy=stop."),
         Some(_) => finding.remedy("Set no-quorum-policy=stop.").fixed_by([stop]),
-        None => finding
-            .remedy("Make sure that corosync.conf has two_node: 1 or a quorum device, and set no-quorum-policy=stop.")
-            .fixed_by([stop]),
+        None => finding.remedy(
+            "Make sure that corosync.conf has two_node: 1 or a quorum device, and only then set no-quorum-policy=stop.",
+        ),
     }
-}
-
-/// Returns the finding for two nodes of which neither has quorum alone.
-fn no_quorum(first: &NodePlan<'_>, second: &NodePlan<'_>) -> CheckFinding {
-    let reason = format!(
-        "Neither {} nor {} has quorum alone, so the survivor of a failure does not fence.",
-        first.name, second.name
-    );
-    let device = ConfigChange::Run("pcs quorum device add model net host=ADDRESS algorithm=ffsplit");
-    CheckFinding::new(FindingKind::NoQuorum, reason)
-        .remedy("Set two_node: 1 in corosync.conf, or add a quorum device.")
-        .nodes([first.name, second.name])
-        .fixed_by([device])
 }
 
 /// Returns whether each node can fence the other, and nothing keeps their power commands apart.
@@ -272,7 +257,7 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
             finding.fixed_by(changes.into_iter().chain(removals))
         }
         None => finding.remedy(format!(
-            "With this version of Pacemaker, create a separate device for each node, and delay only the device that fences {} by {ADVISED_DELAY} s.",
+            "With this version of Pacemaker, use a separate device for each node, and delay only the device that fences {} by {ADVISED_DELAY} s.",
             first.name
         )),
     }
@@ -298,11 +283,7 @@ fn head_start(
     }
     // The agents of ClusterLabs have a delay of their own, and the plugins of cluster-glue have none.
     if lacks_delay_base {
-        return candidate
-            .device
-            .agent
-            .starts_with("fence_")
-            .then(|| ConfigChange::option(id, "delay", ADVISED_DELAY));
+        return candidate.options.takes("delay").then(|| ConfigChange::option(id, "delay", ADVISED_DELAY));
     }
 
     let (first_base, _) = candidate.device.delays(context.simulation.action, first.name);

@@ -6,7 +6,6 @@ use super::RuleContext;
 use super::remedies::{allow_elsewhere, set_levels};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
-use crate::fix::ConfigChange;
 use crate::ownership::OwnDevice;
 use crate::plan::NodePlan;
 use crate::setup::{DeviceCandidate, TargetClaim};
@@ -171,9 +170,8 @@ pub(super) fn shared_power(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "The power of {} comes from a single PDU. If that PDU loses power, the BMC stops answering too, and the cluster waits until you confirm that the node is off.",
+        "The power of {} comes from a single PDU. If that PDU loses power, the BMC stops answering too, and the cluster waits until you confirm with `stonith_admin --confirm NODE` that the node is off.",
         join_with_and(&nodes)
     );
-    let confirm = ConfigChange::Run("stonith_admin --confirm NODE");
-    vec![CheckFinding::new(FindingKind::SharedPower, reason).nodes(nodes).fixed_by([confirm])]
+    vec![CheckFinding::new(FindingKind::SharedPower, reason).nodes(nodes)]
 }

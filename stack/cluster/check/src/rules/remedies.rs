@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_cib::Element;
 use fencelab_fenced::cib::DevicePlacement;
 use fencelab_fenced::device::{Device, HostCheck};
 use fencelab_fenced::topology::LevelTarget;
@@ -78,7 +79,8 @@ fn lacks_feed(context: &RuleContext<'_>, plan: &NodePlan<'_>, level: &[OwnDevice
 }
 
 /// Returns the changes that give a node one more route after `routes`. It is modelled on a route of another
-/// node, or else is a new BMC.
+/// node, or else is a new BMC. There are none if no node has a device, because only the administrator knows
+/// what hardware the cluster has.
 pub(super) fn add_route(
     context: &RuleContext<'_>,
     plan: &NodePlan<'_>,
@@ -97,6 +99,9 @@ pub(super) fn add_route(
     let (route, mut changes): (Vec<_>, Vec<_>) =
         match models.find(|route| route.iter().copied().all(can_be_repeated)) {
             Some(route) => route.into_iter().map(|model| repeat_for(context, model, plan.name)).unzip(),
+            None if context.plans.iter().all(|it| it.candidates.iter().all(|it| !it.hardware.switches())) => {
+                return Vec::new();
+            }
             None => {
                 let list = format!("pcmk_host_list={}", plan.name);
                 let options = ["ip=ADDRESS", "lanplus=1", "username=USER", "password_script=SCRIPT", &list];
@@ -205,11 +210,13 @@ pub(super) fn ask_for_plugs(
 
 /// Returns the change after which a device of one machine is used only for that machine's node.
 pub(super) fn limit_to_owner(candidate: &DeviceCandidate<'_>) -> ConfigChange {
+    limit_to(candidate, None)
+}
+
+/// Does the same as [`limit_to_owner`], with the node that the other devices leave for it.
+pub(super) fn limit_to(candidate: &DeviceCandidate<'_>, left_over: Option<&str>) -> ConfigChange {
     let is_fixed = candidate.reach == DeviceReach::Fixed;
-    let owner = match candidate.named_node {
-        Some(node) if is_fixed => node,
-        _ => "NODE",
-    };
+    let owner = candidate.named_node.or(left_over).filter(|_| is_fixed).unwrap_or("NODE");
     if let Some(hosts) = candidate.hosts().filter(|hosts| hosts.role == OptionRole::Host) {
         return ConfigChange::option(candidate.id(), hosts.option, owner);
     }
@@ -270,9 +277,46 @@ pub(super) fn allow_elsewhere(
             _ => {}
         }
     }
-    // The health of a node can ban a device, too.
-    let constraints = context.root.all("rsc_location");
-    bans.retain(|id| constraints.iter().any(|constraint| constraint.get("id") == *id));
-    changes.extend(bans.into_iter().map(|id| ConfigChange::DeleteConstraint { id: id.clone() }));
+    changes.extend(delete_bans(context, &device, bans));
     changes
+}
+
+/// Returns the changes that delete those of these constraints which only keep one device off some nodes.
+pub(super) fn delete_bans<'a>(
+    context: &RuleContext<'_>,
+    device: &str,
+    ids: impl IntoIterator<Item = &'a String>,
+) -> Vec<ConfigChange> {
+    let plain =
+        ids.into_iter().filter(|id| constraint(context, id).is_some_and(|it| is_plain_ban(it, device)));
+    plain.map(|id| ConfigChange::DeleteConstraint { id: id.clone() }).collect()
+}
+
+/// Returns the constraints that ban a device, and that no fix may delete.
+pub(super) fn deliberate_bans<'a>(
+    context: &RuleContext<'_>,
+    candidate: &DeviceCandidate<'a>,
+) -> Vec<&'a str> {
+    let mut found = BTreeSet::new();
+    for placement in candidate.resource.placements.values() {
+        let DevicePlacement::Banned(ids) = placement else { continue };
+        let is_deliberate =
+            |id: &&str| constraint(context, id).is_some_and(|it| !is_plain_ban(it, candidate.id()));
+        found.extend(ids.iter().map(String::as_str).filter(is_deliberate));
+    }
+    found.into_iter().collect()
+}
+
+/// Returns the location constraint with an id. There is none if the health of a node bans a device.
+fn constraint<'a>(context: &RuleContext<'a>, id: &str) -> Option<&'a Element> {
+    context.root.all("rsc_location").into_iter().find(|constraint| constraint.get("id") == id)
+}
+
+/// Returns whether a constraint is only about this device and the names of nodes. Any other, such as a health rule,
+/// was written for a purpose that the check does not know.
+fn is_plain_ban(constraint: &Element, device: &str) -> bool {
+    constraint.get("rsc") == device
+        && constraint.all("date_expression").is_empty()
+        && constraint.all("rule").iter().all(|rule| rule.attribute("score-attribute").is_none())
+        && constraint.all("expression").iter().all(|test| ["#uname", "#id"].contains(&test.get("attribute")))
 }

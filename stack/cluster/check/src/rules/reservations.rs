@@ -6,6 +6,7 @@ use fencelab_fenced::cib::DevicePlacement;
 
 use super::RuleContext;
 use super::names::map_entry;
+use super::remedies::delete_bans;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
@@ -38,12 +39,7 @@ pub(super) fn unfencing(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             return Some(finding(reason).fixed_by([change]));
         }
         let changes = match candidate.resource.placements.get(node)? {
-            DevicePlacement::Banned(ids) => {
-                let constraints = context.root.all("rsc_location");
-                let ids =
-                    ids.iter().filter(|id| constraints.iter().any(|constraint| constraint.get("id") == *id));
-                ids.map(|id| ConfigChange::DeleteConstraint { id: id.clone() }).collect()
-            }
+            DevicePlacement::Banned(ids) => delete_bans(context, id, ids),
             DevicePlacement::NotOptedIn => {
                 vec![ConfigChange::AllowDevice { device: id.to_owned(), node: node.to_owned() }]
             }

@@ -7,7 +7,7 @@ use fencelab_fenced::cib::{FenceResource, RenamedOption, VersionSource, Watchdog
 
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
-use crate::fix::{ConfigChange, FixCommands};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
 use crate::sbd::{DEFAULT_MSGWAIT, SbdAgent, split_disks};
 use crate::setup::DeviceCandidate;
@@ -186,10 +186,13 @@ pub(super) fn headers(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             )
         };
         let reason = format!(
-            "An SBD disk has a msgwait of {msgwait} s and a watchdog timeout of {watchdog} s. {effect} Stop the cluster, and create the header again with `sbd -d DISK -1 {watchdog} -4 {} create`.",
+            "An SBD disk has a msgwait of {msgwait} s and a watchdog timeout of {watchdog} s. {effect}"
+        );
+        let remedy = format!(
+            "Stop the cluster, and create the header again with `sbd -d DISK -1 {watchdog} -4 {} create`.",
             2 * watchdog
         );
-        (msgwait < 2 * watchdog).then(|| CheckFinding::new(kind, reason))
+        (msgwait < 2 * watchdog).then(|| CheckFinding::new(kind, reason).remedy(remedy))
     };
     let differ = "The SBD disks have different timeouts, so the time to fence a node depends on which disks that node can read. Stop the cluster, and create all headers with the same values.";
     let differ = (timeouts.len() > 1).then(|| CheckFinding::new(FindingKind::SbdSetting, differ));
@@ -238,15 +241,18 @@ pub(super) fn short_timeouts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 pub(super) fn why_unfenceable(
     context: &RuleContext<'_>,
     plan: &NodePlan<'_>,
-) -> Option<(String, FixCommands)> {
+) -> Option<(String, Vec<ConfigChange>)> {
     let is_used = |finding: &CheckFinding| plan.first_choice().any(|used| finding.devices == [used.id()]);
     let too_short = short_timeouts(context)
         .into_iter()
         .find(|finding| finding.severity != Severity::Note && is_used(finding));
     if let Some(finding) = too_short {
-        return Some((format!("{} does not finish in time", join_with_and(finding.devices)), finding.fix));
+        return Some((
+            format!("{} does not finish in time", join_with_and(finding.devices)),
+            finding.changes,
+        ));
     }
-    Some((super::watchdog::why_unused(context, plan)?, FixCommands::default()))
+    Some((super::watchdog::why_unused(context, plan)?, Vec::new()))
 }
 
 /// Returns the change that sets the cluster's timeout for fencing.

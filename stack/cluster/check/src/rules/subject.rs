@@ -1,14 +1,14 @@
 //! The data that the rules examine, and the list of all rules.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
 use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::rules::QuorumRules;
 
 use super::{
-    addresses, cluster_options, coverage, crossed, known_bugs, names, options, placeholders, plugs, race,
-    recommended, redundancy, reservations, sbd, status, unknowns, versions, watchdog,
+    NodeNames, addresses, cluster_options, coverage, crossed, drbd, known_bugs, names, options, placeholders,
+    plugs, quorum, race, recommended, redundancy, reservations, sbd, status, unknowns, versions, watchdog,
 };
 use crate::CheckFinding;
 use crate::ownership::Ownership;
@@ -27,6 +27,9 @@ pub(crate) struct RuleContext<'a> {
     pub(crate) quorum: Option<&'a QuorumRules>,
     /// The reason why the quorum rules of a corosync.conf could not be read.
     pub(crate) quorum_error: Option<String>,
+    /// Whether the other members keep quorum after the loss of each member. It is empty without corosync.conf.
+    pub(crate) keeps_quorum: BTreeMap<&'a str, bool>,
+    pub(crate) names: NodeNames<'a>,
 }
 
 const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
@@ -45,11 +48,14 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     plugs::repeated_nodes,
     redundancy::single_failures,
     redundancy::shared_power,
+    quorum::lost_quorum,
+    drbd::unbound_mounts,
     race::two_nodes,
     race::fence_loop,
     race::ignored_delay_maps,
     options::against_metadata,
     options::weak_privileges,
+    options::misplaced_systems,
     options::wrong_orders,
     options::idle_routes,
     options::short_timeouts,

@@ -139,7 +139,6 @@ pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let reason = format!("sbd without disks needs a third vote in a cluster of two nodes. {text}");
         CheckFinding::new(kind, reason).nodes(&members)
     };
-    let device = ConfigChange::Run("pcs quorum device add model net host=ADDRESS algorithm=ffsplit");
     match context.quorum {
         None => {
             vec![finding(
@@ -162,7 +161,7 @@ pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 FindingKind::BrokenSbd,
                 "If either node fails, the other resets itself too, and no resource is recovered.",
             )
-            .fixed_by([device]),
+            .remedy("Add a quorum device, a third node or a shared disk."),
         ],
     }
 }

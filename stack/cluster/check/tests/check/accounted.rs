@@ -477,7 +477,7 @@ fn a_guide_may_show_the_lack_of_devices_before_it_creates_one() {
 
 #[test]
 fn a_note_about_a_lying_agent_is_one_line() {
-    let report = run(&[COMMANDS]).to_string();
+    let report = run(&[COMMANDS, "pcs property set startup-fencing=false\n"]).to_string();
 
     assert!(
         report.lines().any(|line| line.starts_with("note: lying-agent: ") && line.ends_with(".md).")),

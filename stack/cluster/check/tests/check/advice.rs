@@ -83,7 +83,15 @@ fn an_assumed_route_causes_no_error() {
         let report = run_check(edit_example(edits), None);
         assert!(report.findings.iter().all(|it| it.severity != Severity::Error), "{edits}\n{report}");
         assert!(report.findings.iter().any(|it| it.severity == Severity::Unknown), "{edits}\n{report}");
-        assert!(!report.to_string().contains("level add"), "{edits}\n{report}");
+        // A device joins a level only after the administrator has named its plugs.
+        let commands = &report.plan.commands.pcs;
+        for (position, level) in commands.iter().enumerate().filter(|(_, it)| it.contains("level add")) {
+            for pdu in level.split(' ').filter(|word| word.starts_with("pdu")) {
+                let has_map =
+                    commands[..position].iter().any(|it| it.contains(&format!("{pdu} 'pcmk_host_map=")));
+                assert!(has_map, "{edits}\n{report}");
+            }
+        }
     }
 }
 

@@ -1,8 +1,8 @@
-//! Makes slips in correct configurations, and applies each fix that the check advises.
+//! Makes slips in correct configurations, and applies the plan that the check advises.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_check::{CheckFinding, CheckInput, CheckReport, RouteDevice, Severity, check, known_agent};
+use fencelab_check::{CheckInput, CheckReport, RouteDevice, Severity, check, known_agent};
 use fencelab_cib::Element;
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -13,8 +13,9 @@ use crate::guides::{GUIDES, edit_guide};
 use crate::slips::{options, slips};
 use crate::{pcs, sbd};
 
-/// The number of fixes after which the advice is taken to go round in a circle.
-const ROUNDS_MAX: usize = 16;
+/// The number of plans after which the advice is taken to go round in a circle. A further plan is needed only where
+/// a fix depends on the value of a placeholder.
+const ROUNDS_MAX: usize = 3;
 
 /// Checks a CIB with the other files of a cluster in the short form of [`sbd::input`].
 fn run_check(cib: &Element, cluster: &str) -> CheckReport {
@@ -83,7 +84,9 @@ impl Administrator {
             let spare = self.spare.to_string();
             filled.push(match (entry, entry.strip_suffix("PLUG").or(entry.strip_suffix("KEY"))) {
                 ("PLUG" | "ADDRESS" | "DISK", _) => self.value(Some(device), name).unwrap_or(spare),
-                ("VALUE", _) => self.value(Some(device), name).or(self.value(None, name)).unwrap_or(spare),
+                ("VALUE" | "SCRIPT", _) => {
+                    self.value(Some(device), name).or(self.value(None, name)).unwrap_or(spare)
+                }
                 (_, Some(start)) => {
                     let user = users.iter().find(|(node, _)| *node == &start[..start.len() - 1]);
                     format!("{start}{}", user.and_then(|(_, it)| it.plug.clone()).unwrap_or(spare))
@@ -94,9 +97,9 @@ impl Administrator {
         filled.join(";")
     }
 
-    fn follow(&mut self, cib: &Element, finding: &CheckFinding) -> Element {
+    fn follow(&mut self, cib: &Element, commands: &[String]) -> Element {
         let mut cib = cib.clone();
-        for command in &finding.fix.pcs {
+        for command in commands {
             let mut words = pcs::words(command);
             let device = words[3].clone();
             for word in &mut words {
@@ -128,7 +131,7 @@ fn check_slips(base: usize, choices: &[Index]) -> Result<(), String> {
     check_fixes(administrator, cib, cluster, choices.len(), story)
 }
 
-/// Applies each fix on its own, and then the first one again and again until no finding has a fix.
+/// Applies the plan, and checks again until there is none.
 fn check_fixes(
     mut administrator: Administrator,
     mut cib: Element,
@@ -137,32 +140,29 @@ fn check_fixes(
     mut story: String,
 ) -> Result<(), String> {
     let mut report = run_check(&cib, cluster);
-    for round in 0..ROUNDS_MAX {
-        let has_fix = |it: &&CheckFinding| {
-            it.fix.pcs.first().is_some_and(|it| it.starts_with("pcs ") && !it.starts_with("pcs quorum"))
-        };
-        let mut next = None;
-        for finding in report.findings.iter().filter(has_fix).take(if round == 0 { usize::MAX } else { 1 }) {
-            let fixed = administrator.follow(&cib, finding);
-            let after = run_check(&fixed, cluster);
-            let failure =
-                |what| format!("{what}\n{story}{:#?}\nbefore:\n{report}\nafter:\n{after}", finding.fix.pcs);
-            if !administrator.crossings(&after).is_subset(&administrator.crossings(&report)) {
-                return Err(failure("the fix gives a node the plug of another"));
-            }
-            // After several slips, one finding can have several causes.
-            if slips == 1 && after.findings.iter().any(|it| it.reason == finding.reason) {
-                return Err(failure("the finding stays"));
-            }
-            next.get_or_insert((fixed, after, finding.fix.pcs.join("\nfix: ")));
-        }
-        let Some((fixed, after, commands)) = next else {
+    for _ in 0..=ROUNDS_MAX {
+        let of_notes =
+            report.findings.iter().filter(|it| it.severity == Severity::Note).flat_map(|it| &it.fix.pcs);
+        let commands = Vec::from_iter(report.plan.commands.pcs.iter().chain(of_notes).cloned());
+        if commands.is_empty() {
             // What is wrong with sbd may have to be fixed in its own files.
             let is_open = report.findings.iter().any(|it| it.severity <= Severity::Warning)
                 && !cib.to_string().contains("watchdog");
             return if is_open { Err(format!("no finding has a fix\n{story}{report}")) } else { Ok(()) };
-        };
-        story += &format!("fix: {commands}\n");
+        }
+
+        let fixed = administrator.follow(&cib, &commands);
+        let after = run_check(&fixed, cluster);
+        let failure = |what| format!("{what}\n{story}{commands:#?}\nbefore:\n{report}\nafter:\n{after}");
+        if !administrator.crossings(&after).is_subset(&administrator.crossings(&report)) {
+            return Err(failure("the plan gives a node the plug of another"));
+        }
+        // After several slips, one finding can have several causes.
+        let mut claimed = report.findings.iter().filter(|it| it.planned || !it.fix.pcs.is_empty());
+        if slips == 1 && claimed.any(|finding| after.findings.iter().any(|it| it.reason == finding.reason)) {
+            return Err(failure("a finding stays"));
+        }
+        story += &format!("fix: {}\n", commands.join("\nfix: "));
         (cib, report) = (fixed, after);
     }
     Err(format!("the fixes do not end\n{story}{report}"))

@@ -15,6 +15,7 @@ mod logs;
 mod pasted;
 mod pcs;
 mod placement;
+mod plan;
 mod sbd;
 mod slips;
 mod versions;
@@ -35,7 +36,7 @@ fn each_planted_mistake_is_found_and_has_a_fix() {
         let mut counted = report.findings.iter().filter(|finding| finding.severity != Severity::Note);
         if kinds(&report) != *expected
             || report.verdict != CheckVerdict::Failed
-            || counted.any(|it| it.fix.pcs.is_empty())
+            || counted.any(|it| !it.planned)
         {
             wrong.push(format!("{edits}\nexpected: {expected}\n{report}"));
         }
@@ -135,7 +136,7 @@ fn corosync_decides_whether_two_nodes_race() {
     let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: q\nalgorithm: ffsplit\n}\n}";
     for (edits, quorum, expected) in [
         ("bmc1-delay -", "two_node: 1", "fence-race"),
-        ("bmc1-delay -", "auto_tie_breaker: 1", ""),
+        ("bmc1-delay -", "auto_tie_breaker: 1", "no-quorum"),
         ("bmc1-delay -", device, ""),
         (ignore, device, "fence-race fence-loop"),
         ("", "", "no-quorum"),
@@ -186,10 +187,10 @@ fn the_plug_of_a_former_node_is_not_given_to_another() {
         ("n1:1;N2.example.org:2", "'pcmk_host_map=n1:1;n2:2'"),
         ("n1:1;node2:2", "'pcmk_host_map=n1:1;n2:PLUG'"),
         ("1:n1;2:n2", "'pcmk_host_map=n1:1;n2:2'"),
-        ("n1:1;n7:7", "pcmk_host_map=n1:1"),
+        ("n1:1;n7:7", "'pcmk_host_map=n1:1;n2:PLUG'"),
     ] {
         let report = run_check(edit_example(&format!("pdu-a-hosts value={map}")), None);
-        assert_eq!(report.findings[0].fix.pcs, [format!("pcs stonith update pdu-a {expected}")]);
+        assert_eq!(report.plan.commands.pcs, [format!("pcs stonith update pdu-a {expected}")]);
     }
 }
 
@@ -320,10 +321,14 @@ fn no_password_is_in_a_report() {
 
 #[test]
 fn a_name_cannot_paint_the_terminal_or_add_a_command() {
-    let report =
-        run_check(edit_example("nodes + <node id='3' uname='a&#10;&#155;2J&#x202e;$(reboot)'/>"), None);
-    let text = report.to_string();
-    assert!(text.contains(r"'pcmk_host_list=a\n\u{9b}2J\u{202e}$(reboot)'"), "{text}");
+    let text_with =
+        |name| run_check(edit_example(&format!("nodes + <node id='3' uname='{name}'/>")), None).to_string();
+
+    let text = text_with("a&#10;&#155;2J&#x202e;$(reboot)");
+    assert!(text.contains(r"Nothing can fence a\n\u{9b}2J\u{202e}$(reboot)"), "{text}");
+
+    let text = text_with("a&#155;2J&#x202e;$(reboot)");
+    assert!(text.contains(r"'pcmk_host_list=a\u{9b}2J\u{202e}$(reboot)'"), "{text}");
     assert!(!text.contains("crm configure"), "{text}");
 }
 

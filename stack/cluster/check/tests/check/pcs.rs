@@ -41,7 +41,10 @@ pub(crate) fn apply(cib: &mut Element, words: &[String]) {
         }
         ["stonith", "level", "delete", index, "target", target] => {
             remove(child(configuration, "fencing-topology"), |it| {
-                it.get("index") == index && it.get("target") == target
+                let pattern = target.strip_prefix("regexp%");
+                it.get("index") == index
+                    && (it.get("target") == target
+                        || it.attribute("target-pattern") == pattern && pattern.is_some())
             });
         }
         ["constraint", "delete", id] => remove(child(configuration, "constraints"), |it| it.get("id") == id),

@@ -2,6 +2,8 @@
 
 use fencelab_check::{CheckInput, CheckReport, FindingKind, Severity, check, known_agent};
 use fencelab_cib::{Element, xpath};
+use proptest::prelude::Rng;
+use proptest::test_runner::{RngAlgorithm, TestRng};
 
 pub(crate) const EXAMPLE: &str = include_str!("../../../../../docs/examples/cib.xml");
 
@@ -104,6 +106,44 @@ pub(crate) fn edit_example(edits: &str) -> Element {
         }
     }
     cib
+}
+
+/// Returns the edits of pairs of mistakes. The same pairs come each time, and no pair edits one element twice.
+pub(crate) fn seeded_pairs(count: usize) -> Vec<String> {
+    let places = |edits: &'static str| edits.split(" | ").filter_map(|edit| edit.split([' ', '-']).next());
+    let mut random = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
+    let mut pairs = Vec::new();
+    while pairs.len() < count {
+        let [first, second] = [(); 2].map(|()| MISTAKES[random.next_u32() as usize % MISTAKES.len()].0);
+        if places(first).all(|place| places(second).all(|other| other != place)) {
+            // Both may add an element with the same short id.
+            pairs.push(format!(
+                "{first} | {}",
+                second.replace(" id='", " id='second-").replace("id='second-r'", "id='r'")
+            ));
+        }
+    }
+    pairs
+}
+
+/// Fills in the placeholders of a plan for the example, as its administrator would. Each plug and address is new.
+pub(crate) fn fill_placeholders(commands: &[String]) -> Vec<String> {
+    let mut number = 10;
+    let mut filled = Vec::new();
+    for command in commands {
+        let node = if command.contains("bmc1") { "n1" } else { "n2" };
+        let mut command = command.replace("VALUE", "90").replace("NODE", node);
+        while command.contains("PLUG") || command.contains("ADDRESS") {
+            number += 1;
+            command = command.replacen("PLUG", &number.to_string(), 1).replacen(
+                "ADDRESS",
+                &format!("192.0.2.{number}"),
+                1,
+            );
+        }
+        filled.push(command);
+    }
+    filled
 }
 
 pub(crate) fn run_check(cib: Element, corosync: Option<&str>) -> CheckReport {
