@@ -1,6 +1,7 @@
 //! Renders the result of `fencelab drill` as text, as a page and as JUnit, and reads its JSON.
 
 mod lanes;
+pub(crate) mod result;
 pub(crate) mod services;
 
 use std::fmt::Write;
@@ -56,20 +57,10 @@ fn basis(report: &DrillReport) -> Vec<String> {
     lines
 }
 
+/// Renders the evidence and the advice. The verdict and its conditions follow them.
 pub(crate) fn text(report: &DrillReport) -> String {
     let wrap = |text: &str, indent| terminal::wrap_text(text, indent, terminal::width());
-    let headline = format!("{}: {}. {}", cluster_name(report), report.label(), report.answer.what);
-    let mut text =
-        String::from_iter(comparison(report).iter().chain([&headline]).map(|line| wrap(line, 0) + "\n"));
-    for condition in &report.conditions {
-        let _ = writeln!(text, "  - {}", wrap(condition, 4));
-    }
-    if let Some(advice) = &report.answer.advice {
-        let lines = advice.lines().map(|line| if is_command(line) { line.to_owned() } else { wrap(line, 5) });
-        let _ = writeln!(text, "Do:  {}", Vec::from_iter(lines).join("\n     "));
-    }
-
-    text += &services::text(&report.services);
+    let mut text = services::text(&report.services);
 
     let widest =
         |width: fn(&ScenarioReport) -> usize| report.scenarios.iter().map(width).max().unwrap_or_default();
@@ -91,6 +82,14 @@ pub(crate) fn text(report: &DrillReport) -> String {
     let basis = basis(report);
     if !basis.is_empty() {
         let _ = writeln!(text, "\n{}", Vec::from_iter(basis.iter().map(|line| wrap(line, 0))).join("\n"));
+    }
+    // With a baseline, the verdict is about the comparison, and does not say how the cluster fails.
+    if let Some(comparison) = comparison(report) {
+        let _ = writeln!(text, "\n{}\n{}", wrap(&report.answer.what, 0), wrap(&comparison, 0));
+    }
+    if let Some(advice) = &report.answer.advice {
+        let lines = advice.lines().map(|line| if is_command(line) { line.to_owned() } else { wrap(line, 5) });
+        let _ = writeln!(text, "\nDo:  {}", Vec::from_iter(lines).join("\n     "));
     }
     harmless_lines(&text)
 }
@@ -158,7 +157,7 @@ fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {
 }
 
 /// Renders a case for each scenario. With a baseline, only the case of the comparison can fail.
-pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
+fn junit(report: &DrillReport) -> TestSuite {
     let mut suite = TestSuite::new(cluster_name(report));
     let mut add_case = |name: &str, status, text: &str| {
         suite.add_test_case(junit_file::case("drill", name, status, text));
@@ -185,5 +184,5 @@ pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
         add_case(&scenario.title, status, &scenario.outcomes.join("\n"));
     }
 
-    junit_file::render("drill", None, [suite])
+    suite
 }
