@@ -33,7 +33,7 @@ impl Stranding {
 
     /// Returns the end of a sentence about the obstacles, such as `, because of the constraint apart`, or nothing.
     pub(crate) fn cause(&self) -> String {
-        let obstacles = join_with_and(self.obstacles.iter().map(Obstacle::name));
+        let obstacles = names(&Vec::from_iter(self.obstacles.iter().map(Obstacle::name)));
         if obstacles.is_empty() {
             String::new()
         } else if self.explained == self.services {
