@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_check::{WiredDevice, WiredRace, WiredRacer};
+use fencelab_check::{WiredDevice, WiredRacer};
 use fencelab_cib::Element;
 
 use super::resources::pair_set;
@@ -87,8 +87,8 @@ fn set_delays(primitive: &mut Element, seconds: &BTreeMap<&str, u32>) {
 
 impl WorstRace {
     /// Returns the worst draw, or `None` if neither command has a random delay.
-    pub(super) fn new(race: &WiredRace, priority_delays: &BTreeMap<String, u64>) -> Option<Self> {
-        let [first, second] = &race.racers;
+    pub(super) fn new(racers: &[WiredRacer; 2], priority_delays: &BTreeMap<String, u64>) -> Option<Self> {
+        let [first, second] = racers;
         let earliest = |it: &WiredRacer| (it.earliest + priority_delays.get(&it.node).unwrap_or(&0)) as i64;
         let [first_values, second_values] = [first, second].map(|it| it.random_delay.max(1) as i64);
         if first_values == 1 && second_values == 1 {
@@ -146,10 +146,7 @@ mod tests {
             earliest,
             random_delay,
         });
-        WorstRace::new(
-            &WiredRace { racers, fix: Default::default() },
-            &[("a".to_owned(), priority_of_a)].into(),
-        )
+        WorstRace::new(&racers, &[("a".to_owned(), priority_of_a)].into())
     }
 
     #[test]

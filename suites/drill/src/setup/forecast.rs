@@ -28,7 +28,7 @@ impl DrillSetup {
         }
 
         setup.worst_race =
-            self.race.as_ref().and_then(|race| WorstRace::new(race, &forecast.priority_delays));
+            self.race.as_ref().and_then(|race| WorstRace::new(&race.racers, &forecast.priority_delays));
         setup.race_blueprint = setup.worst_race.as_ref().map(|race| self.with_fixed_delays(Some(race)));
         setup.blueprint = self.with_fixed_delays(None);
         setup.remarks.extend(self.random_delays.remark());
