@@ -17,7 +17,7 @@ use fencelab_exec::library;
 use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
 
-pub(super) use self::rehearsal::find_models;
+pub(super) use self::rehearsal::{find_models, rehearse};
 use self::result::CheckResult;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -65,7 +65,8 @@ pub(crate) struct CheckArgs {
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     args.reports.check()?;
     let source = source_of(&args.files);
-    let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
+    let mut input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
+    input.accepted.clone_from(&args.accept);
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
     // A program can have only one such folder, so all runs of agents share it. The first is that for the metadata.

@@ -82,6 +82,8 @@ fn replay(path: &Path, pen: TermPainter) -> Result<(String, Option<Conclusion>),
 
 #[derive(Deserialize)]
 struct SavedCheck {
+    /// Earlier formats have no plan, but commands in each finding.
+    plan: Option<fencelab_check::RepairPlan>,
     /// The first reports have none.
     answer: Option<SavedAnswer>,
     verdict: String,
@@ -119,9 +121,15 @@ fn check_lines(report: SavedCheck) -> Vec<String> {
     for SavedFinding { severity, kind, reason, accepted, fix } in report.findings {
         let accepted = if accepted { "accepted " } else { "" };
         lines.extend([format!("{accepted}{severity}: {kind}"), format!("  {reason}")]);
+        let fix = fix.filter(|_| report.plan.is_none());
         let commands = fix.into_iter().flat_map(|SavedFix { pcs, crm }| pcs.into_iter().chain(crm));
         lines.extend(commands.map(|command| format!("    {command}")));
         lines.push(String::new());
+    }
+    if let Some(plan) = report.plan.filter(|plan| !plan.is_empty()) {
+        lines.extend([String::new(), "Plan:".to_owned()]);
+        let steps = plan.lines(fencelab_check::ClusterTool::Pcs).into_iter().chain(plan.commands.crm);
+        lines.extend(steps.map(|line| format!("    {line}")));
     }
     lines.push(format!("Result: {}.", report.verdict));
     lines

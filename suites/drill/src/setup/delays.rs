@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_check::{WiredDevice, WiredRace, WiredRacer};
+use fencelab_check::{WiredDevice, WiredRacer};
 use fencelab_cib::Element;
 
 use super::resources::pair_set;
@@ -87,8 +87,8 @@ fn set_delays(primitive: &mut Element, seconds: &BTreeMap<&str, u32>) {
 
 impl WorstRace {
     /// Returns the worst draw, or `None` if neither command has a random delay.
-    pub(super) fn new(race: &WiredRace, priority_delays: &BTreeMap<String, u64>) -> Option<Self> {
-        let [first, second] = &race.racers;
+    pub(super) fn new(racers: &[WiredRacer; 2], priority_delays: &BTreeMap<String, u64>) -> Option<Self> {
+        let [first, second] = racers;
         let earliest = |it: &WiredRacer| (it.earliest + priority_delays.get(&it.node).unwrap_or(&0)) as i64;
         let [first_values, second_values] = [first, second].map(|it| it.random_delay.max(1) as i64);
         if first_values == 1 && second_values == 1 {
@@ -118,18 +118,19 @@ impl WorstRace {
             0 => "in the same second".to_owned(),
             seconds => format!("{seconds} s apart"),
         };
-        let mut text = format!(
+        format!(
             "The split ran with the worst case of the random delay (pcmk_delay_max), in which the \
-             nodes send their power commands {when}. The chance of that is 1 in {:.0}.",
+             nodes send their power commands {when}; the chance of that is 1 in {:.0}.",
             1.0 / self.chance
-        );
-        if self.near_chance > self.chance {
-            text += &format!(
-                " In {:.0}% of all splits, the commands are less than {NEAR_SECONDS} s apart, which can also be too close.",
-                (100.0 * self.near_chance).ceil()
-            );
-        }
-        text
+        )
+    }
+
+    /// Returns a sentence about the draws that are almost as bad, if there are any.
+    pub(crate) fn describe_near(&self) -> Option<String> {
+        let percent = (100.0 * self.near_chance).ceil();
+        (self.near_chance > self.chance).then(|| {
+            format!("In {percent:.0}% of all splits, the power commands are less than {NEAR_SECONDS} s apart, which can also be too close.")
+        })
     }
 }
 
@@ -145,10 +146,7 @@ mod tests {
             earliest,
             random_delay,
         });
-        WorstRace::new(
-            &WiredRace { racers, fix: Default::default() },
-            &[("a".to_owned(), priority_of_a)].into(),
-        )
+        WorstRace::new(&racers, &[("a".to_owned(), priority_of_a)].into())
     }
 
     #[test]
