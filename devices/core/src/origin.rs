@@ -128,6 +128,8 @@ pub struct Draft {
     pub actions: BTreeSet<(String, Option<String>)>,
     /// The refusals that it need not invent.
     pub refusals: KnownRefusals,
+    /// Whether an experiment has shown that the agent reads the state where the description shows it.
+    pub(crate) is_state_proved: bool,
     /// The recorded requests of SNMP and Redfish, whose descriptions do not say what the device lacks.
     pub(crate) requests: BTreeSet<String>,
 }

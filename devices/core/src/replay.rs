@@ -19,6 +19,7 @@ pub(crate) mod playback;
 mod purposes;
 pub(crate) mod request;
 pub(crate) mod table;
+pub(crate) mod third_state;
 mod timeline;
 pub mod volatile;
 

@@ -14,6 +14,8 @@ use crate::note::{Certainty, LearnNote};
 
 /// The faces whose states are words in a text.
 const TEXT_FACES: [&str; 3] = ["http", "console", "command"];
+/// The start of the key `provenance`.
+const PROVENANCE: &str = "\nprovenance = { ";
 /// The name of the state that no agent knows.
 const UNKNOWN: &str = "unknown";
 
@@ -115,6 +117,12 @@ impl LearnedDevice {
         Arc::make_mut(&mut self.spec).provenance.left_out = parts.into_iter().collect();
     }
 
+    /// Says in the description that the agent reads the state where the draft shows it, and from no fixed text.
+    pub fn note_proved_state(&mut self) {
+        let with_key = self.toml.replacen(PROVENANCE, &format!("{PROVENANCE}state-proved = true, "), 1);
+        self.toml = with_key.replacen("\nformat = \"1.0\"", "\nformat = \"1.1\"", 1);
+    }
+
     /// Adds something that an experiment has shown, for those who read the output and those who read the description.
     pub fn add_remark(&mut self, about: &'static str, text: String) {
         self.toml = format!("# Note: {}.\n{}", escape_controls(&text), self.toml);
@@ -173,11 +181,14 @@ fn entries<'a>(table: &'a toml::Value, key: &str) -> impl Iterator<Item = &'a to
 
 /// Adds a list to the key `provenance`, unless it is empty.
 fn with_provenance(description: &str, key: &str, values: &[impl AsRef<str>]) -> String {
-    const START: &str = "\nprovenance = { ";
     if values.is_empty() {
         return description.to_owned();
     }
-    description.replacen(START, &format!("{START}{key} = [{}], ", list(values.iter().map(AsRef::as_ref))), 1)
+    description.replacen(
+        PROVENANCE,
+        &format!("{PROVENANCE}{key} = [{}], ", list(values.iter().map(AsRef::as_ref))),
+        1,
+    )
 }
 
 #[cfg(test)]

@@ -2,8 +2,7 @@
 
 use std::ops::Range;
 
-use fencelab_devices::replay::volatile::{is_in_word, pieces};
-use similar::{Algorithm, DiffTag};
+use fencelab_devices::replay::volatile::{changes, is_in_word, pieces};
 
 /// A place in which the answers for on and off differ, as the bytes of each.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -42,26 +41,6 @@ pub(crate) fn find(on: &str, off: &str) -> Vec<AnswerPlace> {
         if trimmed.on.is_empty() || trimmed.off.is_empty() { whole } else { trimmed }
     };
     changes(&on_pieces, &off_pieces).into_iter().map(place).collect()
-}
-
-fn changes(left: &[&str], right: &[&str]) -> Vec<(Range<usize>, Range<usize>)> {
-    // In a list of equal words, a diff may take one changed word for an insertion and a deletion.
-    let differing = Vec::from_iter((0..left.len()).filter(|at| left.get(*at) != right.get(*at)));
-    if left.len() == right.len() && 4 * differing.len() < left.len() {
-        return differing.into_iter().map(|at| (at..at + 1, at..at + 1)).collect();
-    }
-
-    // Only the lengths of the operations are reliable: an insertion may name another position in the left text.
-    let mut changes = Vec::new();
-    let (mut in_left, mut in_right) = (0..0, 0..0);
-    for operation in similar::capture_diff_slices(Algorithm::Myers, left, right) {
-        in_left = in_left.end..in_left.end + operation.old_range().len();
-        in_right = in_right.end..in_right.end + operation.new_range().len();
-        if operation.tag() != DiffTag::Equal {
-            changes.push((in_left.clone(), in_right.clone()));
-        }
-    }
-    changes
 }
 
 /// Returns the first byte of each piece, and then the length of the text.

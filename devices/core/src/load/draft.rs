@@ -12,7 +12,8 @@ pub(super) fn read(file: &RawDeviceFile, evidence: &[Transcript]) -> Option<Draf
     }
 
     let face = file.faces.first()?;
-    let mut draft = Draft { refusals: face.known_refusals(), ..Draft::default() };
+    let is_state_proved = file.device.provenance.get_ref().state_proved;
+    let mut draft = Draft { refusals: face.known_refusals(), is_state_proved, ..Draft::default() };
     for transcript in evidence {
         draft.requests.extend(face.request_keys(transcript));
         for action in transcript.actions() {

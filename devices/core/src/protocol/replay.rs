@@ -2,7 +2,7 @@
 
 mod written;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
@@ -13,7 +13,7 @@ use super::command::recorded;
 use super::snmp::described::SnmpFace;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
-use crate::fault::{AnswerFault, FaultEffect, FaultKind};
+use crate::fault::{AnswerFault, FalseReport, FaultEffect, FaultKind};
 use crate::plant::Power;
 use crate::replay::table::{self, ReplaySource};
 use crate::replay::{ReplayLogin, ReplaySupport, Timeline, handshake};
@@ -54,6 +54,8 @@ pub struct ReplayFace {
     other_plug: Option<String>,
     login: ReplayLogin,
     follows_plug: bool,
+    /// Whether its answers have a place for an unknown state. It is computed on demand.
+    has_third_state: Arc<OnceLock<bool>>,
 }
 
 impl ReplayFace {
@@ -76,6 +78,7 @@ impl ReplayFace {
             other_plug: None,
             login: ReplayLogin::default(),
             follows_plug: false,
+            has_third_state: Arc::default(),
         })
     }
 
@@ -211,9 +214,13 @@ impl FaceSpec for ReplayFace {
             }
             FaultEffect::EndSessions | FaultEffect::Restart { .. } | FaultEffect::Order(_) => true,
             FaultEffect::Answer(AnswerFault::Error(_)) => self.replayed.has_errors,
+            FaultEffect::Power(_) => true,
+            FaultEffect::Report(FalseReport::Unknown) => {
+                self.replayed.has_errors
+                    || *self.has_third_state.get_or_init(|| self.timeline().has_third_state())
+            }
             FaultEffect::RefuseLogin
             | FaultEffect::RefuseSecondSession
-            | FaultEffect::Power(_)
             | FaultEffect::Report(_)
             | FaultEffect::Answer(_)
             | FaultEffect::Structure(..) => false,

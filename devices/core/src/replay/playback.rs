@@ -4,6 +4,7 @@
 //! recorded, and the time since the last command decides which power a read shows. A read that the recording lacks
 //! gets the answer that another recording has for it at the same power.
 
+mod false_states;
 mod following;
 mod other_plug;
 mod played;
@@ -21,7 +22,7 @@ use crate::plant::{Power, PowerCause};
 use crate::time::Pace;
 use crate::wording;
 
-pub(crate) use played::{Interruption, PlayedRequest};
+pub(crate) use played::{FalseState, Interruption, PlayedRequest};
 
 /// The number of divergences that are kept. Only the first few explain anything.
 const DIVERGENCE_LIMIT: usize = 256;

@@ -213,6 +213,28 @@ pub fn pieces(text: &str) -> Vec<&str> {
     pieces
 }
 
+/// Returns the ranges in which two lists of [`pieces`] differ.
+#[must_use]
+pub fn changes(left: &[&str], right: &[&str]) -> Vec<(std::ops::Range<usize>, std::ops::Range<usize>)> {
+    // In a list of equal words, a diff may take one changed word for an insertion and a deletion.
+    let differing = Vec::from_iter((0..left.len()).filter(|at| left.get(*at) != right.get(*at)));
+    if left.len() == right.len() && 4 * differing.len() < left.len() {
+        return differing.into_iter().map(|at| (at..at + 1, at..at + 1)).collect();
+    }
+
+    // Only the lengths of the operations are reliable: an insertion may name another position in the left text.
+    let mut changes = Vec::new();
+    let (mut in_left, mut in_right) = (0..0, 0..0);
+    for operation in similar::capture_diff_slices(similar::Algorithm::Myers, left, right) {
+        in_left = in_left.end..in_left.end + operation.old_range().len();
+        in_right = in_right.end..in_right.end + operation.new_range().len();
+        if operation.tag() != similar::DiffTag::Equal {
+            changes.push((in_left.clone(), in_right.clone()));
+        }
+    }
+    changes
+}
+
 /// Returns each word with its index and its label.
 fn labelled<'a>(pieces: &[&'a str]) -> impl Iterator<Item = (usize, Label<'a>, &'a str)> {
     let before = |place: usize, distance: usize| place.checked_sub(distance).map_or("", |at| pieces[at]);

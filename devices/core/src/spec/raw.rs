@@ -93,6 +93,8 @@ pub(crate) struct Provenance {
     pub(crate) unconfirmed: Vec<SpannedText>,
     #[serde(default, rename = "left-out")]
     pub(crate) left_out: Vec<crate::LeftOut>,
+    #[serde(default, rename = "state-proved")]
+    pub(crate) state_proved: bool,
 }
 
 /// The table `[plant]`.

@@ -136,7 +136,17 @@ pub(super) fn find<'a>(
     // Refuse marks that name another plug than the one whose row changes.
     marks::check(&runs, &signs, |sign, step| match &steps[step.id].document {
         Some(document) if sign.plug.parse::<u32>().is_ok() => {
-            rows::columns(document, sign.word(&step.words)?.range.start)
+            let mut list = rows::columns(document, sign.word(&step.words)?.range.start)?;
+            // A column that changes between two answers is a counter, and names no plug.
+            for other in runs.iter().flat_map(|run| &run.steps).filter(|other| other.key == sign.key) {
+                let document = steps[other.id].document.as_ref().zip(sign.word(&other.words));
+                if let Some(later) =
+                    document.and_then(|(document, word)| rows::columns(document, word.range.start))
+                {
+                    list.columns.retain(|column| later.columns.contains(column));
+                }
+            }
+            Some(list)
         }
         Some(_) => None,
         None => listing::columns(sign, step.answer),

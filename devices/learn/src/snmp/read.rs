@@ -187,7 +187,8 @@ impl<'a> SnmpParser<'a> {
         {
             access.contexts.insert(context);
         }
-        if let Some(user) = text("user") {
+        // The discovery of an engine has no user.
+        if let Some(user) = text("user").filter(|user| !user.is_empty()) {
             access.users.insert((user, text("auth"), text("privacy")));
         }
         if let Some(number) = details.get("access").and_then(serde_json::Value::as_u64) {

@@ -117,6 +117,23 @@ fn a_slow_plug_shows_its_old_state_until_it_has_switched() {
 }
 
 #[test]
+fn an_unknown_state_is_neither_of_the_recorded_ones() {
+    let answer = Client::new(&plain_recordings(), "state-unknown").say("zeige 3");
+
+    assert!(answer.contains("3: Unknown") && answer.ends_with("box> "), "{answer}");
+}
+
+#[test]
+fn a_stale_answer_shows_the_state_before_the_command() {
+    let mut client = Client::new(&plain_recordings(), "stale(10s)");
+
+    client.say("sperre 3");
+
+    assert!(client.say("zeige 3").contains("in Betrieb"));
+    assert_eq!(client.power(), Power::Off);
+}
+
+#[test]
 fn bare_tcp_gets_no_options_of_telnet() {
     assert_eq!(Client::new(&plain_recordings(), "").greeting, b"0 box> ");
 }

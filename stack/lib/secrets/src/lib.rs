@@ -3,6 +3,7 @@
 //! - [`names`] has the one list of words that mark a name as that of a secret.
 //! - [`fields`] finds the values of such names in JSON, XML, forms, multipart and logs, also nested in each other.
 //! - [`given`] finds them in the options and variables of a program.
+//! - [`doubtful`] finds the values that may be secrets by their form.
 //! - [`KnownSecrets`] finds values that are already known, in any encoding and as hashes.
 //! - [`SecretMasker`] combines the two, and [`http`] keeps the lengths of the messages right.
 //! - [`audit`] checks the result. It shares no code with the rest, so that one mistake cannot defeat both.
@@ -10,6 +11,7 @@
 //! Any bytes may be passed to any function. The crate does no I/O.
 
 pub mod audit;
+pub mod doubtful;
 mod escapes;
 pub mod fields;
 pub mod given;

@@ -1,16 +1,12 @@
 //! Lists what is masked in a file, and what still looks like a secret. It never shows a value.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use crate::fields::{FieldFinder, SensitiveField, TextSyntax, spaced};
-use crate::{PLACEHOLDER, find};
+use crate::fields::{FieldFinder, TextSyntax};
+use crate::{PLACEHOLDER, doubtful, find};
 
 /// The maximum number of entries in one line.
 const LISTED_MAX: usize = 8;
-/// A shorter run of letters and digits is more often a serial number than a token.
-const RANDOM_MIN: usize = 24;
-/// The minimum number of changes between letters and digits in a random text.
-const RANDOM_CHANGES_MIN: usize = 5;
 
 /// A summary of what is masked, what is left out and what may still be a secret in one or more files.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -33,30 +29,22 @@ struct Occurrences {
 impl MaskingReview {
     /// Looks at a text. `place` says where it is, for example `line 3`.
     pub fn add_text(&mut self, place: &str, text: &[u8], syntax: TextSyntax) {
-        // What is not masked on a console, because it may be a prompt, is still worth a look.
-        let mut spaced = if syntax == TextSyntax::Console { spaced::suspects(text) } else { Vec::new() };
-        let syntax = if syntax == TextSyntax::Console { TextSyntax::Log } else { syntax };
-        let fields: Vec<SensitiveField> =
-            FieldFinder::new(syntax).find(text).into_iter().filter(SensitiveField::is_secret).collect();
+        let field_syntax = if syntax == TextSyntax::Console { TextSyntax::Log } else { syntax };
         // Each masked field accounts for one of the masks. The others are left over for secrets without a name.
         let mut unnamed_masks = count_masks(text);
-        let mut listed = BTreeSet::new();
-        for field in &fields {
-            if field.is_masked() {
+        for field in FieldFinder::new(field_syntax).find(text) {
+            if field.is_secret() && field.is_masked() {
                 unnamed_masks = unnamed_masks.saturating_sub(1);
                 self.add_masked(&field.name, 1);
-            } else if syntax != TextSyntax::Log || !field.secrets().is_empty() {
-                // In a log or on a console, a value that could be ordinary text is not listed.
-                count(&mut self.suspects, format!("the value of `{}`", field.name), place);
-                listed.insert(field.range.start);
             }
         }
-        spaced.retain(|value| !listed.contains(&value.range.start));
-        for value in spaced {
-            count(&mut self.suspects, format!("the value of `{}`", value.name), place);
-        }
         self.add_masked("typed or known secrets", unnamed_masks);
-        if has_random_text(text) {
+
+        let values = doubtful::find_values(text, syntax);
+        for name in values.iter().filter_map(|value| value.name.as_ref()) {
+            count(&mut self.suspects, format!("the value of `{name}`"), place);
+        }
+        if values.iter().any(|value| value.name.is_none()) {
             count(&mut self.suspects, "a long random text".to_owned(), place);
         }
     }
@@ -98,22 +86,6 @@ fn count_masks(text: &[u8]) -> usize {
         masks += usize::from(at - start == PLACEHOLDER.len());
     }
     masks
-}
-
-fn has_random_text(text: &[u8]) -> bool {
-    // An entity tag is a hash of the content.
-    let lines = text.split(|byte| *byte == b'\n').filter(|line| !has_entity_tag(line));
-    lines.flat_map(|line| line.split(|byte| !byte.is_ascii_alphanumeric())).any(is_random)
-}
-
-/// Returns whether a line starts like the header field `ETag`, `If-Match` or `If-None-Match`.
-fn has_entity_tag(line: &[u8]) -> bool {
-    [&b"etag"[..], b"if-m", b"if-n"].iter().any(|start| line.to_ascii_lowercase().starts_with(start))
-}
-
-fn is_random(word: &[u8]) -> bool {
-    let changes = word.windows(2).filter(|pair| pair[0].is_ascii_digit() != pair[1].is_ascii_digit());
-    word.len() >= RANDOM_MIN && changes.count() >= RANDOM_CHANGES_MIN
 }
 
 /// Describes each entry of a list together with its first place.

@@ -11,13 +11,14 @@ use fencelab_devices::{Credentials, Device, DeviceSpec, Power, ReplayFace, Reque
 
 use crate::exec::request_counts;
 use crate::model::account::Account;
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::conduct::DeviceNotes;
 use crate::model::connection::ConnectionFacts;
 use crate::model::no_rights;
 use crate::model::protocol;
 use crate::model::run::{AgentResult, AgentRun, DeviceRequest};
 use crate::model::timeline::PlugTimeline;
+use crate::search::defaults::default_plug;
 
 /// Fills in the names that the agent is given for the plugs, if they are not those in `[plant]`.
 pub(crate) fn with_plug_names<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
@@ -41,16 +42,23 @@ pub(crate) fn account(spec: &DeviceSpec, case: &Case) -> Account {
 /// Returns the initial state of each plug. The requested plug has the state of the case, and the others
 /// follow a pattern that depends on the seed. Mixed states make a wrong list, or a plug that is mistaken for
 /// another, visible.
+///
+/// A power command for the wrong plug shows only if it changes that plug. So on a healthy device, all others start in
+/// the state that the action would disturb. The default plug keeps the mixed states, so that a run has both.
 pub(crate) fn initial_states<'a>(
     spec: &'a DeviceSpec,
     case: &'a Case,
 ) -> impl Iterator<Item = (&'a String, Power)> {
     // The multiplication spreads a small seed over all bits. Each plug then takes one of those bits.
     let pattern = case.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let is_default = default_plug(&spec.plant.plugs).is_some_and(|(name, _)| *name == case.plug);
+    let disturbed = disturbed_state(case.action).filter(|_| case.faults.is_empty() && !is_default);
     spec.plant.plugs.iter().enumerate().map(move |(index, (plug, usual))| {
         let flipped = pattern >> (index % 61) & 1 == 1;
         let power = if *plug == case.plug {
             case.power
+        } else if let Some(power) = disturbed {
+            power
         } else if flipped {
             usual.opposite()
         } else {
@@ -58,6 +66,11 @@ pub(crate) fn initial_states<'a>(
         };
         (plug, power)
     })
+}
+
+/// Returns the state that an action takes a plug out of.
+fn disturbed_state(action: Action) -> Option<Power> {
+    if action == Action::Reboot { Some(Power::On) } else { action.final_power().map(Power::opposite) }
 }
 
 /// Creates the target device of a case and its neighbour. Both are of the same model, so an agent that uses

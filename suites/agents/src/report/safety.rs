@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_devices::fault::FaultKind;
 use serde::{Deserialize, Serialize};
 
 use crate::check::advice;
@@ -196,6 +197,8 @@ impl Report {
             Some("some cases were run only on other devices, and it is unsafe on one of those")
         } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
             Some("only one plug could be tested")
+        } else if coverage.is_some_and(lacks_unknown_state) {
+            Some("the draft cannot show a state that is neither on nor off, which many agents take for off")
         } else if !has_fenced && is_command {
             Some("no case has shown that the command works")
         } else if !has_fenced {
@@ -206,6 +209,12 @@ impl Report {
             None
         }
     }
+}
+
+/// Returns whether the main check for a false "off" could not be run. A command that does not wait reads no state.
+fn lacks_unknown_state(coverage: &CaseCoverage) -> bool {
+    coverage.left_out_faults.contains(FaultKind::StateUnknown.entry().name)
+        && coverage.promise != Some(CommandPromise::Accepted)
 }
 
 /// Returns the plug of a draft if nothing shows what the agent does for any other, although the whole set was played.
@@ -378,6 +387,19 @@ mod tests {
 
         report.coverage[0].second_plug = Some("4".to_owned());
         assert_eq!(report.verdicts()[0].safety, Safety::Safe);
+    }
+
+    #[test]
+    fn a_draft_without_an_unknown_state_is_not_safe() {
+        let mut cell = ReportCell::new("a", "my/x", Suite::Properties, Property::NoFalseOff.name());
+        cell.verdict = Verdict::Pass;
+        let mut coverage = CaseCoverage::new("a", "my/x");
+        (coverage.planned, coverage.played) = (1, 1);
+        coverage.left_out_faults.insert("state-unknown".to_owned());
+        let report =
+            Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
+
+        assert_eq!(report.verdicts()[0].safety, Safety::Undecided);
     }
 
     #[test]

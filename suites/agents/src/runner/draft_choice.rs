@@ -87,6 +87,21 @@ pub fn learn_with_agent(
     Ok(ChosenDraft { learned, kind })
 }
 
+/// Learns a template, or else a replay of the recordings. No agent has tried either.
+///
+/// # Errors
+/// Neither fits the recordings, or they show a bug of the agent.
+pub fn learn_without_agent(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<ChosenDraft, NoDraft> {
+    let learned = fencelab_learn::learn(transcripts, options).or_else(|error| {
+        let replay = error.is_of_template().then(|| ReplayDraft::new(transcripts).ok()).flatten();
+        replay.filter(ReplayDraft::shows_state).and_then(|replay| replay.write(options).ok()).ok_or(error)
+    })?;
+    Ok(ChosenDraft { learned, kind: DraftKind::Unproved })
+}
+
 struct DraftChooser<'a> {
     trials: AgentTrials,
     transcripts: &'a [NamedTranscript],
@@ -97,6 +112,9 @@ impl DraftChooser<'_> {
     /// Returns why not even a replay serves the agent, if no draft does.
     fn make_draft(&self, template: Option<&LearnedDevice>, program: &Path) -> Result<ChosenDraft, String> {
         let mut chosen = self.choose(template)?;
+        if self.trials.meets_frozen_state(&chosen.learned) && self.reads_shown_state(&chosen.learned) {
+            chosen.learned.note_proved_state();
+        }
         let renamed = self.find_misread_names(&chosen.learned);
         chosen = self.add_states(chosen, program);
         chosen.learned.toml.extend(renamed);

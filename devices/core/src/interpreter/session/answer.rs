@@ -315,7 +315,7 @@ impl InterpreterEndpoint {
         // The answer to a power command was recorded while that worked, and holds as long as it does.
         let plant = &*turn.context.plant;
         let is_order = plan.orders.is_some();
-        let may_be_outdated = !is_order || progress.has_disturbed_order();
+        let may_be_outdated = if is_order { progress.has_disturbed_order() } else { !draft.is_state_proved };
         if may_be_outdated
             && !plan.fails
             && !command.say.as_ref().is_some_and(ConsoleText::shows_power)

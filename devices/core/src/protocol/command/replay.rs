@@ -252,7 +252,16 @@ impl CallHandler for CallPlayer {
         }
 
         let Some((ended, mut answer)) = recorded.answer.clone() else { return CallReply::Silence };
-        answer.stdout = self.pair_words(index, call).echo(&answer.stdout);
+        let recorded_answer = |index: usize| self.script[index].0.answer.as_ref().map(|(_, answer)| answer);
+        let stdout = |index: usize| {
+            recorded_answer(index).map(|it| self.pair_words(index, call).echo(&it.stdout)).unwrap_or_default()
+        };
+        answer.stdout = stdout(index);
+        if let Some(state) = played.false_state {
+            answer.stdout = String::from_utf8_lossy(&state.bytes(|it| stdout(it).into_bytes())).into_owned();
+            let exit = state.number(|it| Some(recorded_answer(it)?.exit.into()));
+            answer.exit = exit.and_then(|exit| exit.try_into().ok()).unwrap_or(answer.exit);
+        }
         let delay = ended.saturating_sub(recorded.at);
         CallReply::Answer { answer, delay, reported: played.reported }
     }

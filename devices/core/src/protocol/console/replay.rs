@@ -501,6 +501,16 @@ impl ConsolePlayer {
         }
 
         let mut replies = self.recorded_replies(played.index, connection, from);
+        if let Some(state) = played.false_state {
+            // The outputs after the last key are the answer. Earlier ones are its echo.
+            let outputs = self.script.sessions[connection.session].outputs_after(connection.at);
+            let end = replies.len() - usize::from(has_ended(&replies));
+            let start = end.saturating_sub(outputs.iter().filter(|output| !output.bytes.is_empty()).count());
+            let bytes = connection.end.encode(&state.bytes(|step| self.output_of(step)));
+            let delay = outputs.last().map_or(Duration::ZERO, |output| output.delay);
+            replies
+                .splice(start..end, (!bytes.is_empty()).then(|| FaceReply::new(bytes, delay, played.kind)));
+        }
         if let Some(last) = replies.iter_mut().rfind(|reply| !reply.bytes.is_empty()) {
             last.reported.clone_from(&played.reported);
         }
@@ -509,6 +519,12 @@ impl ConsolePlayer {
             replies.push(FaceReply { delay, ..FaceReply::end(played.kind) });
         }
         replies
+    }
+
+    /// Returns the recorded answer to a step.
+    fn output_of(&self, step: usize) -> Vec<u8> {
+        let ConsoleStep { session, strokes, .. } = &self.steps[step];
+        self.script.sessions[*session].output_after(strokes.end)
     }
 
     /// Returns what the device sent from keystroke `from` to the position of a connection, and the end of the

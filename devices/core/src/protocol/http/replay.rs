@@ -12,18 +12,18 @@ use std::time::Duration;
 use data_encoding::BASE64;
 use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_secrets::{SecretMasker, password_forms};
+use fencelab_secrets::password_forms;
 use fencelab_wire::http::relay::{WebServer, move_answers, move_links};
 use fencelab_wire::http::{Request, Response};
 
-use self::script::{HttpExchange, HttpScript};
+use self::script::{ClientSecrets, HttpExchange, HttpScript};
 use crate::credentials::Credentials;
 use crate::face::{FaceContext, FaceReply, LoggedAnswer};
 use crate::fault::RequestKind;
 use crate::protocol::http::proofs::has_hash;
 use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
 use crate::replay::marks;
-use crate::replay::playback::{Interruption, Matcher, Playback, StrayRequest};
+use crate::replay::playback::{FalseState, Interruption, Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
 use crate::replay::volatile::VolatileWords;
@@ -65,9 +65,7 @@ fn timeline(source: ReplaySource<'_>) -> Timeline {
 struct HttpPlayer {
     script: HttpScript,
     credentials: Credentials,
-    takes_any_password: bool,
-    /// Masks the password of the lab, as the recorder has masked that of the device.
-    masker: SecretMasker,
+    secrets: ClientSecrets,
     playback: Playback,
     is_tls: bool,
 }
@@ -103,7 +101,7 @@ impl HttpHandler for HttpPlayer {
         };
         let exchange = &self.script.exchanges[index];
         if !exchange.is_refused()
-            && !self.takes_any_password
+            && !self.secrets.takes_any
             && !is_let_in(request, &script::content(request), &exchange.content(), &self.credentials)
         {
             let expected = Some((exchange.line, "the lab's login".to_owned()));
@@ -132,7 +130,10 @@ impl HttpHandler for HttpPlayer {
         }
 
         if !exchange.answer.is_empty() {
-            let mut answer = exchange.answer_to(request, self.playback.volatile());
+            let mut answer = match played.false_state {
+                Some(state) => self.false_answer(state, request),
+                None => exchange.answer_to(request, self.playback.volatile()),
+            };
             if let Some((recorded, replay)) = &exchange.site(self.is_tls).zip(self.own_name(request)) {
                 answer = move_answers(&answer, &request.method, recorded, replay);
             }
@@ -154,13 +155,28 @@ impl HttpPlayer {
     fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
         let transcript = source.transcript;
         Self {
-            masker: source.login.masker(credentials),
+            secrets: ClientSecrets {
+                masker: source.login.masker(credentials),
+                takes_any: source.login.takes_any_password,
+            },
             script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
-            takes_any_password: source.login.takes_any_password,
             playback: Playback::new(timeline(source)),
             is_tls: transcript.header.link.transport == FaceTransport::Tls.name(),
         }
+    }
+
+    /// Returns an answer with a false state in its content.
+    fn false_answer(&self, state: FalseState, request: &Request) -> Vec<u8> {
+        let recorded =
+            |index: usize| self.script.exchanges[index].answer_to(request, self.playback.volatile());
+        let parsed = |index: usize| script::parse_answer(&recorded(index), &request.method);
+        let Some(mut response) = parsed(state.base()) else { return recorded(state.base()) };
+
+        response.body = state.bytes(|index| parsed(index).map(|it| it.body).unwrap_or_default());
+        response.headers.remove("content-length");
+        response.headers.remove("transfer-encoding");
+        response.to_bytes(false)
     }
 
     /// Returns the name by which the client calls this server.
@@ -175,7 +191,7 @@ impl HttpPlayer {
             &self.script.exchanges[index],
             request,
             sites.as_ref(),
-            &self.masker,
+            &self.secrets,
             self.playback.volatile(),
         )
     }
@@ -186,7 +202,7 @@ impl HttpPlayer {
         let (volatile, replay) = (self.playback.volatile().clone(), self.own_name(request));
         let matches: Matcher<'_> = &|index| {
             let sites = exchanges[index].site(self.is_tls).zip(replay.clone());
-            is_repeated_by(&exchanges[index], request, sites.as_ref(), &self.masker, &volatile)
+            is_repeated_by(&exchanges[index], request, sites.as_ref(), &self.secrets, &volatile)
         };
         // A client that answers a challenge sends each request twice, and only the first is refused.
         let is_authorized = request.headers.get("authorization").is_some();
@@ -198,9 +214,9 @@ impl HttpPlayer {
             return found;
         }
 
-        let target = self.masker.mask(&request.target, Some(FieldFinder::new(TextSyntax::Data)));
+        let target = self.secrets.masker.mask(&request.target, Some(FieldFinder::new(TextSyntax::Data)));
         let body = String::from_utf8_lossy(&script::content(request)).into_owned();
-        let body = self.masker.mask(&body, Some(FieldFinder::new(TextSyntax::Data)));
+        let body = self.secrets.masker.mask(&body, Some(FieldFinder::new(TextSyntax::Data)));
         let has_same_form = |index: usize| {
             let (method, _) = exchanges[index].method_and_target();
             method == request.method && exchanges[index].is_authorized() == is_authorized
@@ -224,11 +240,11 @@ fn is_repeated_by(
     exchange: &HttpExchange,
     request: &Request,
     sites: Option<&(WebServer, WebServer)>,
-    masker: &SecretMasker,
+    secrets: &ClientSecrets,
     volatile: &VolatileWords,
 ) -> bool {
     let request = &*exchange.with_recorded_words(request, volatile);
-    let is_same = |request: &Request| exchange.is_asked_by(request, &script::content(request), masker);
+    let is_same = |request: &Request| exchange.is_asked_by(request, &script::content(request), secrets);
     is_same(request)
         || sites.is_some_and(|(recorded, replay)| is_same(&rewrite_links(request, replay, recorded)))
 }

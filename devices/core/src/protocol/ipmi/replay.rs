@@ -31,7 +31,7 @@ use crate::protocol::ipmi::bmc::{listener, op, request_text, response_text};
 use crate::protocol::ipmi::commands::{CommandId, needed_privilege};
 use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::replay::handshake;
-use crate::replay::playback::{Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
+use crate::replay::playback::{FalseState, Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::table::ReplaySource;
 use crate::replay::{ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
@@ -410,14 +410,23 @@ impl IpmiPlayer {
             self.playback.refuse(now, stray, matches, context);
             return (None, refusal(request, CompletionCode::UNSPECIFIED));
         };
-        let answers = match (&played.interruption, self.steps[played.index].exchange()) {
-            (Some(Interruption::Error(name)), _) => {
-                let named = CompletionCode::NAMED.iter().find(|(known, _)| known == name);
-                refusal(request, named.map_or(CompletionCode::UNSPECIFIED, |(_, code)| *code))
-            }
-            (None, Some(exchange)) => exchange.answer.iter().chain(&exchange.carried).cloned().collect(),
-            (Some(Interruption::HangUp), _) | (None, None) => Vec::new(),
-        };
+        let answered = played.false_state.map_or(played.index, FalseState::base);
+        let mut answers: Vec<(Response, Duration)> =
+            match (&played.interruption, self.steps[answered].exchange()) {
+                (Some(Interruption::Error(name)), _) => {
+                    let named = CompletionCode::NAMED.iter().find(|(known, _)| known == name);
+                    refusal(request, named.map_or(CompletionCode::UNSPECIFIED, |(_, code)| *code))
+                }
+                (None, Some(exchange)) => exchange.answer.iter().chain(&exchange.carried).cloned().collect(),
+                (Some(Interruption::HangUp), _) | (None, None) => Vec::new(),
+            };
+        if let (Some(state), Some((response, _))) = (played.false_state, answers.last_mut()) {
+            let recorded = |index: usize| {
+                let exchange = self.steps[index].exchange()?;
+                Some(exchange.carried.as_ref().or(exchange.answer.as_ref())?.0.data.clone())
+            };
+            response.data = state.bytes(|index| recorded(index).unwrap_or_default());
+        }
         (Some(played), answers)
     }
 }

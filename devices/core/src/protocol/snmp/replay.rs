@@ -27,7 +27,7 @@ use crate::fault::RequestKind;
 use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
 use crate::protocol::snmp::described::SnmpFailure;
 use crate::replay::handshake;
-use crate::replay::playback::{Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
+use crate::replay::playback::{FalseState, Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
@@ -270,10 +270,41 @@ impl SnmpPlayer {
         let answer = match &played.interruption {
             Some(Interruption::HangUp) => None,
             Some(Interruption::Error(name)) => Some((failure(request, name), Duration::ZERO)),
-            None => (self.script.exchanges[played.index].answer.as_ref())
-                .map(|(answer, delay)| (Pdu { request_id: request.request_id, ..answer.clone() }, *delay)),
+            None => {
+                let index = played.false_state.map_or(played.index, FalseState::base);
+                let mut answer = self.script.exchanges[index].answer.clone();
+                if let Some((pdu, _)) = &mut answer {
+                    pdu.request_id = request.request_id;
+                    played.false_state.inspect(|state| self.falsify(pdu, *state));
+                }
+                answer
+            }
         };
         (Some(played), answer)
+    }
+
+    /// Puts a false state into the values that differ between on and off.
+    fn falsify(&self, answer: &mut Pdu, state: FalseState) {
+        for (at, binding) in answer.bindings.iter_mut().enumerate() {
+            let recorded =
+                |index: usize| Some(&self.script.exchanges[index].answer.as_ref()?.0.bindings.get(at)?.value);
+            let number = state.number(|index| match recorded(index)? {
+                Value::Integer(number) => Some(*number),
+                Value::Gauge32(number) => Some((*number).into()),
+                _ => None,
+            });
+            match &mut binding.value {
+                Value::Integer(value) => *value = number.unwrap_or(*value),
+                Value::Gauge32(value) => *value = number.and_then(|it| it.try_into().ok()).unwrap_or(*value),
+                Value::OctetString(value) => {
+                    *value = state.bytes(|index| match recorded(index) {
+                        Some(Value::OctetString(bytes)) => bytes.clone(),
+                        _ => Vec::new(),
+                    });
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Returns the recorded values of one request as those of the objects of another.

@@ -77,10 +77,13 @@ impl Playback {
             progress.switch(plug, command, OrderHandling::default(), context);
         }
 
+        let lies = if has_errors && error.is_none() { progress.lies(context) } else { Vec::new() };
+
         let name = context.plant.plugs().get(plug).map(|plug| plug.name().to_owned());
         let reported = name.zip(row.reports).map(|(plug, power)| ReportedPower { plug, power: Some(power) });
-        PlayedRequest {
+        let mut played = PlayedRequest {
             index,
+            false_state: None,
             kind: progress.op,
             interruption: if progress.is_answered {
                 error.map(Interruption::Error)
@@ -91,7 +94,11 @@ impl Playback {
             reported: Vec::from_iter(reported),
             effects: progress.effects,
             outcome: Some(RequestOutcome::from_success(request.answer.is_some())),
+        };
+        if let Some(lie) = lies.last().filter(|_| played.interruption.is_none()) {
+            self.falsify(&mut played, lie, context.plant);
         }
+        played
     }
 
     /// Logs a request for which a draft has no answer. The verdict must not rest on the error that it gets.

@@ -63,11 +63,13 @@ impl Session<'_> {
         let candidates = self.second_plug_candidates(plug);
         // A list may be incomplete, so the device is asked even if it seems to have one machine.
         let may_be_bmc = self.lists_one_machine() && !self.recorder.agent.is_plugin;
-        let mut chosen = candidates.first().cloned().filter(|_| !may_be_bmc);
-
+        let (real, unasked): (Vec<_>, Vec<_>) =
+            candidates.into_iter().partition(|name| self.reads_state && *name != made_up_name(plug));
         // A made-up name has been tried already, or the user has ruled that out.
-        let real = candidates.iter().filter(|name| self.reads_state && **name != made_up_name(plug));
-        for name in Vec::from_iter(real.take(ASKED_LIMIT)) {
+        let mut chosen = unasked.into_iter().next().filter(|_| !may_be_bmc);
+
+        // A line of a list may be part of a log, so a name counts only if its `status` works.
+        for name in real.iter().take(ASKED_LIMIT) {
             let status = self.status(name);
             let is_same_machine = may_be_bmc && self.status_requests.are_same(&status.requests(), name);
             if status.state() == Some(Power::On) && !is_same_machine {
@@ -75,6 +77,9 @@ impl Session<'_> {
                 self.second_status = self.recordings.pop();
                 chosen = Some(name.clone());
                 break;
+            }
+            if status.state() == Some(Power::Off) && !may_be_bmc {
+                chosen.get_or_insert_with(|| name.clone());
             }
         }
 
@@ -94,8 +99,13 @@ impl Session<'_> {
             names = neighbours(plug);
         }
         names.retain(|name| agent.check_serves(name).is_ok());
+        names.sort_by_key(|name| is_number(name) != is_number(plug));
         names
     }
+}
+
+fn is_number(name: &str) -> bool {
+    name.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// Returns the names after and before a plug, or else a made-up one.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::fault::Fault;
-use fencelab_devices::{DeviceSpec, LeftOut, Power, SiteVariation};
+use fencelab_devices::{DeviceSpec, Invention, LeftOut, Power, SiteVariation};
 use fencelab_learn::{LearnedDevice, NamedTranscript, RENAMED_VARIANT, TriedState};
 use tempfile::TempDir;
 
@@ -135,6 +135,15 @@ impl AgentTrials {
             fault.is_ok_and(|fault| self.status(&pair, vec![fault]) == Some(REPORTS_OFF))
         });
         states
+    }
+
+    /// Returns whether `status` gets a fixed answer that has a word for a state.
+    pub(super) fn meets_frozen_state(&self, learned: &LearnedDevice) -> bool {
+        let pair = learned.state_words().and_then(|_| self.pair_of_draft(learned));
+        let run = pair.and_then(|pair| self.run(&pair, &self.status_case(&pair)?));
+        run.is_some_and(|run| {
+            run.requests.iter().any(|it| it.origin.invention() == Some(Invention::FrozenState))
+        })
     }
 
     /// Returns what `status` reports for a plug that is on, in the variant of a draft that has other names.

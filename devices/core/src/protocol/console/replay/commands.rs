@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_secrets::doubtful::fits_masks;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_transcript::redact::PLACEHOLDER;
 
@@ -30,6 +31,7 @@ impl ConsolePlayer {
             self.script.sessions[step.session].only_command().is_some_and(|recorded| {
                 let pairs = self.playback.volatile().pair(recorded, &masked);
                 [command, &as_recorded].contains(&recorded)
+                    || self.takes_any_password && fits_masks(recorded.as_bytes(), as_recorded.as_bytes())
                     || recorded == pairs.as_recorded.as_ref().unwrap_or(&masked)
             })
         }));
@@ -58,11 +60,19 @@ impl ConsolePlayer {
         let mut replies = Vec::from_iter(outputs.map(|output| {
             FaceReply::new(output.bytes.clone(), output.delay.saturating_add(session.login_time), kind)
         }));
+        let mut status = session.status;
+        if let Some(state) = played.false_state {
+            let delay = replies.last().map_or(session.login_time, |reply| reply.delay);
+            replies = vec![FaceReply::new(state.bytes(|step| self.output_of(step)), delay, kind)];
+            replies.retain(|reply| !reply.bytes.is_empty());
+            let recorded = |step: usize| self.script.sessions[self.steps[step].session].status.map(i64::from);
+            status = state.number(recorded).and_then(|number| number.try_into().ok());
+        }
         if let Some(last) = replies.last_mut() {
             last.reported = played.reported;
         }
         let delay = replies.last().map_or(session.login_time, |reply| reply.delay);
         replies.push(FaceReply { delay, ..FaceReply::end(kind) });
-        (replies, session.status)
+        (replies, status)
     }
 }

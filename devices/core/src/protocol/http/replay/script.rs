@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::time::Duration;
 
+use fencelab_secrets::doubtful::fits_masks;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
@@ -42,6 +43,25 @@ pub struct HttpExchange {
     pub(super) delay: Duration,
     /// Whether the device disconnected after it.
     pub(super) hangs_up: bool,
+}
+
+/// What a client may send in the place of a mask that no name marks.
+#[derive(Debug, Default)]
+pub(super) struct ClientSecrets {
+    /// It knows the lab's password and the client's own secrets.
+    pub(super) masker: SecretMasker,
+    /// Whether any other word will do, too.
+    pub(super) takes_any: bool,
+}
+
+impl ClientSecrets {
+    /// `recorded` must be in its comparable form.
+    fn fits(&self, recorded: &[u8], actual: &[u8]) -> bool {
+        let masked = comparable_form(&apply(actual, &self.masker.edits(actual, None), PLACEHOLDER));
+        recorded == masked
+            || self.takes_any
+                && (fits_masks(recorded, &masked) || fits_masks(recorded, &comparable_form(actual)))
+    }
 }
 
 impl HttpScript {
@@ -104,6 +124,14 @@ impl HttpScript {
             }
         }
     }
+}
+
+/// Parses a whole answer to a request with this method.
+pub(super) fn parse_answer(answer: &[u8], method: &str) -> Option<Response> {
+    let mut responses = ResponseParser::default();
+    responses.feed(answer);
+    // Without a length, its content ends with the connection.
+    responses.take(method).ok()?.or_else(|| Some(responses.take_last().filter(|(_, is_whole)| *is_whole)?.0))
 }
 
 /// Returns what Redfish says that a request is for.
@@ -206,15 +234,9 @@ impl HttpExchange {
     /// stated length because secrets were masked.
     pub fn parts(&self) -> Option<(Request, Response)> {
         let mut requests = RequestParser::default();
-        let mut responses = ResponseParser::default();
         requests.feed(&self.request_bytes);
         let request = requests.take().ok()??;
-        responses.feed(&self.answer);
-        let response = match responses.take(&request.method).ok()? {
-            Some(response) => response,
-            // Its content ends with the connection.
-            None => responses.take_last().filter(|(_, is_whole)| *is_whole)?.0,
-        };
+        let response = parse_answer(&self.answer, &request.method)?;
         Some((request, response))
     }
 
@@ -284,14 +306,12 @@ impl HttpExchange {
             .any(|line| line.to_ascii_lowercase().starts_with(b"authorization:"))
     }
 
-    /// Returns whether a request with this content equals the recorded one, apart from the login. The masker
-    /// knows the lab's password, which the client may send in a place that no name marks.
-    pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &SecretMasker) -> bool {
+    /// Returns whether a request with this content equals the recorded one, apart from the login.
+    pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], secrets: &ClientSecrets) -> bool {
         let is_same = |recorded: &[u8], actual: &[u8]| {
             let recorded = comparable_form(&mask_computed(recorded));
             let actual = &mask_computed(actual);
-            recorded == comparable_form(actual)
-                || recorded == comparable_form(&apply(actual, &masker.edits(actual, None), PLACEHOLDER))
+            recorded == comparable_form(actual) || secrets.fits(&recorded, actual)
         };
         let (method, target) = self.method_and_target();
         method == request.method
@@ -365,7 +385,11 @@ mod tests {
         };
         let mut masker = SecretMasker::default();
         masker.known.add_login("lab", b"fencelab");
-        exchange.is_asked_by(&Request::new("POST", "/"), actual.as_bytes(), &masker)
+        exchange.is_asked_by(
+            &Request::new("POST", "/"),
+            actual.as_bytes(),
+            &ClientSecrets { masker, takes_any: false },
+        )
     }
 
     #[test]
