@@ -2,6 +2,7 @@
 //! `replay` looks there again.
 
 mod files;
+mod literals;
 mod options;
 
 use std::collections::BTreeSet;
@@ -12,6 +13,7 @@ use fencelab_transcript::LinkInfo;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::files::named_files;
+pub(crate) use self::literals::CommandLiterals;
 pub(crate) use self::options::{bmc_key, in_options, tool_passwords};
 use crate::credentials::variable;
 

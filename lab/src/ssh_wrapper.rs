@@ -3,6 +3,8 @@
 //! The recorder and a replay have a host key of their own, which ssh would refuse or remember as the device's. And with a
 //! shared connection, ssh would get past them to the real device.
 
+pub(crate) mod host_keys;
+
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -15,6 +17,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use fencelab_exec::programs::{find_program, is_program};
+use fencelab_recorder::link::ClientTrust;
+use fencelab_recorder::proxy::DeviceAddress;
 use fencelab_serve::stand_in;
 use fencelab_suites::shell_quote;
 use nix::unistd::{User, geteuid};
@@ -29,13 +33,10 @@ const ANY_PORT: &str = "any";
 const KEY_LIST: &str = "keys";
 
 /// ssh uses the first value that it gets for an option, so these override the command's and the user's.
-const OPTIONS: [&str; 5] = [
-    "-oControlPath=none",
-    "-oStrictHostKeyChecking=no",
-    "-oUserKnownHostsFile=/dev/null",
-    "-oGlobalKnownHostsFile=/dev/null",
-    "-oLogLevel=ERROR",
-];
+const OPTIONS: [&str; 4] =
+    ["-oControlPath=none", "-oGlobalKnownHostsFile=/dev/null", "-oCheckHostIP=no", "-oLogLevel=ERROR"];
+/// The further options in a replay, which has no real device to mistake for another.
+const TRUSTING_OPTIONS: [&str; 2] = ["-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null"];
 /// The options of ssh(1) that take a value.
 const VALUE_OPTIONS: &str = "BbcDEeFIiJLlmOoPpQRSWw";
 
@@ -47,8 +48,18 @@ impl SshWrapper {
         scratch::program_folder_until_exit().map(Self)
     }
 
+    /// Prepares the files from which the recorder takes the keys. `named` are the files that the command names.
+    pub(crate) fn start_recording(
+        &self,
+        device: &DeviceAddress,
+        named: impl Iterator<Item = PathBuf>,
+    ) -> io::Result<ClientTrust> {
+        let host_keys = Some(host_keys::note_device(&self.0, device.name.as_deref(), device.socket)?);
+        Ok(ClientTrust { key_list: Some(self.list_keys(named)?), host_keys, ..ClientTrust::default() })
+    }
+
     /// Starts the list of the files that may hold the client's key, and returns its path. ssh adds those that it uses.
-    pub(crate) fn list_keys(&self, named: impl Iterator<Item = PathBuf>) -> io::Result<PathBuf> {
+    fn list_keys(&self, named: impl Iterator<Item = PathBuf>) -> io::Result<PathBuf> {
         let usual = homes().into_iter().flat_map(|home| fs::read_dir(home.join(".ssh"))).flatten().flatten();
         let usual = usual.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"id_"));
         let lines = named.chain(usual.map(|entry| entry.path())).map(|path| format!("{}\n", path.display()));
@@ -76,25 +87,27 @@ impl SshWrapper {
         replacements.extend(self.replace_keygen()?);
 
         let known_hosts = self.0.join("known_hosts");
-        fs::write(&known_hosts, own_host_keys(name, address)?)?;
+        fs::write(&known_hosts, host_keys::stand_in(&self.0, own_host_keys(name, address)?))?;
         let places = homes().into_iter().flat_map(|home| home.join(".ssh/known_hosts").canonicalize());
         replacements.extend(places.filter(|place| place.is_file()).map(|place| (known_hosts.clone(), place)));
         Ok(replacements)
     }
 
     /// `ssh-keygen -R` forgets the key of a host, which many scripts do before they log in. It cannot replace the mounted
-    /// `known_hosts`, and has no need to.
+    /// `known_hosts`, so the wrapper empties that file.
     fn replace_keygen(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
         let Some(installed) = find_program("ssh-keygen").and_then(|path| path.canonicalize().ok()) else {
             return Ok(Vec::new());
         };
         let (wrapper, real) = (self.0.join("keygen"), self.0.join("real-keygen"));
         let quoted = shell_quote(&real.to_string_lossy());
+        let [hosts, keys] = ["known_hosts", host_keys::DEVICE_KEYS]
+            .map(|name| shell_quote(&self.0.join(name).to_string_lossy()));
         fs::write(&real, "")?;
         fs::write(
             &wrapper,
             format!(
-                "#!/bin/sh\nfor word; do [ \"${{word#-R}}\" = \"$word\" ] || exit 0; done\nexec {quoted} \"$@\"\n"
+                "#!/bin/sh\nfor word; do [ \"${{word#-R}}\" = \"$word\" ] || {{ true >{hosts}; true >{keys}; exit 0; }} 2>/dev/null; done\nexec {quoted} \"$@\"\n"
             ),
         )?;
         fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o755))?;
@@ -170,6 +183,16 @@ pub(crate) fn run_if_asked() -> Option<ExitCode> {
             // `-O exit` is for a shared connection, and ssh has opened none.
             return Some(ExitCode::SUCCESS);
         }
+        match host_keys::pass_on(&folder, &settings) {
+            Ok(Some(file)) => ssh.arg(format!("-oUserKnownHostsFile=\"{}\"", file.display())),
+            Ok(None) => ssh.args(TRUSTING_OPTIONS),
+            Err(error) => {
+                eprintln!(
+                    "fencelab: ssh was not started, because the device's host key cannot be checked: {error}"
+                );
+                return Some(ExitCode::from(u8::MAX));
+            }
+        };
         ssh.args(OPTIONS);
     }
     eprintln!("fencelab: cannot run ssh: {}", ssh.arg0("ssh").args(arguments).exec());

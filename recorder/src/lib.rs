@@ -20,6 +20,7 @@ pub mod export;
 pub mod fabric;
 pub mod import;
 mod inline_passwords;
+pub mod known_hosts;
 pub mod link;
 pub mod listen;
 pub mod memory;

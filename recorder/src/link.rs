@@ -58,6 +58,26 @@ pub struct DeviceLink {
     knows_credentials: bool,
 }
 
+/// The files by which a client and its device recognize each other. The proxy stands between them, so it must check in
+/// the client's place. It reads the files again for each connection.
+#[derive(Clone, Debug, Default)]
+pub struct ClientTrust {
+    /// A list of the files that may hold the client's key for SSH, with a path on each line. An identity of the link
+    /// comes first.
+    pub key_list: Option<PathBuf>,
+    /// A file with the lines of `known_hosts` that are about the device. If it has any key, the proxy refuses a device
+    /// with another one. With a line [`Self::LENIENT`], it only withholds passwords from such a device, as ssh does.
+    pub host_keys: Option<PathBuf>,
+    /// The PEM files of the authorities that the client trusts. The proxy shows a valid certificate only if the
+    /// device's own is valid by these.
+    pub authorities: Vec<PathBuf>,
+}
+
+impl ClientTrust {
+    /// The line of [`Self::host_keys`] for a client that goes on with a changed key.
+    pub const LENIENT: &str = "# StrictHostKeyChecking no";
+}
+
 /// The earlier name of [`LinkKind`].
 pub use LinkKind as Carries;
 
@@ -113,12 +133,11 @@ impl DeviceLink {
         self
     }
 
-    /// Lets a proxy for SSH log in with the client's own key, if that is in one of the files that `list` names. It has a
-    /// path on each line. An identity of the link comes first.
+    /// Tells a proxy for SSH or TLS which devices the client trusts, and where it has its keys.
     #[must_use]
-    pub fn with_key_list(mut self, list: PathBuf) -> Self {
+    pub fn with_trust(mut self, trust: ClientTrust) -> Self {
         if let LinkKind::Streams(streams) = &mut self.carries {
-            streams.key_list = Some(list);
+            streams.trust = trust;
         }
         self
     }

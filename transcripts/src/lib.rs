@@ -30,6 +30,7 @@ pub mod actions;
 mod bytes;
 pub mod call;
 mod decode;
+pub mod doubts;
 mod encode;
 mod error;
 pub mod fmt;

@@ -16,7 +16,7 @@ const FILES_MAX: usize = 32;
 /// A small text file that a command names.
 pub(crate) struct NamedFile {
     pub(crate) path: PathBuf,
-    text: String,
+    pub(super) text: String,
 }
 
 impl NamedFile {
@@ -89,6 +89,10 @@ pub(super) fn logins_in_scripts(command: &RecordedCommand) -> Vec<FoundLogin> {
         }
     }
 
+    let arguments =
+        (1..).zip(command.words().into_iter().skip_while(|word| ["sh", "bash"].contains(word)).skip(1));
+    values.extend(arguments.map(|(number, word)| (format!("{number}"), word.to_owned())));
+
     let mut logins = Vec::new();
     for file in files {
         let script = RecordedCommand::new(&["sh".to_owned(), "-c".to_owned(), expand(&file.text, &values)]);
@@ -133,7 +137,7 @@ pub(super) fn words_in_files(command: &RecordedCommand) -> Vec<(LoginSource, Str
 
 /// Returns the pairs of the forms `-o VALUE`, `name=VALUE` and `name: VALUE`, whatever the language of the text is.
 /// A file of settings, such as that of FreeIPMI, may also have `password VALUE`.
-fn labelled_words(text: &str) -> Vec<(&str, &str)> {
+pub(super) fn labelled_words(text: &str) -> Vec<(&str, &str)> {
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-".contains(letter);
     let mut pairs = Vec::new();
     let mut rest = text;

@@ -5,6 +5,7 @@
 mod assembly;
 mod candidate;
 mod description;
+mod drafting;
 mod material;
 mod privacy;
 mod pull_request;
@@ -24,11 +25,14 @@ use fencelab_transcript::DeviceIdentity;
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::progress::with_elapsed_time;
 use crate::protocol::formats::RecordingArgs;
+use crate::scratch::ScratchFolder;
 use crate::terminal::{harmless, print_notice};
 use crate::{output, scratch};
 use assembly::AssembledDevice;
 use candidate::CandidateMaker;
+use drafting::DraftingArgs;
 use material::{BaseDevice, ContributedMaterial};
 use privacy::PrivacyArgs;
 use questions::FactArgs;
@@ -62,6 +66,8 @@ pub(crate) struct ContributeArgs {
     #[arg(long, conflicts_with = "device")]
     new: bool,
     #[command(flatten)]
+    drafting: DraftingArgs,
+    #[command(flatten)]
     corpus: CorpusArgs,
     #[command(flatten)]
     facts: FactArgs,
@@ -82,6 +88,10 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
         args.device.as_deref().map(|name| corpus.folder(name)).transpose().or_exit(ExitKind::Input)?;
     let named_identity = named.as_ref().map(identity_of).transpose()?;
     let mut originals = sources::read(&args.files, &args.reading)?;
+    if named.is_none() {
+        args.drafting.mark_session(&mut originals);
+    }
+    let agent = args.drafting.find_agent(&originals)?;
     let facts = args.facts.complete(named_identity, &assembly::proposal(&originals))?;
     // The base is the existing device whose copy gets the recordings. Without one, a new device is made.
     let base = if named.is_none() && !args.new { find_same_model(&corpus, &facts.device)? } else { named };
@@ -102,7 +112,7 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
         published_plugs.extend(spec.plant.plugs.iter().map(|(name, _)| name.clone()));
     }
     let cleaning = args.privacy.start_cleaning(&material, &facts, &published_plugs)?;
-    let original = AssembledDevice::new(&material, &facts, &scratch_folder()?)?;
+    let original = AssembledDevice::new(&material, &facts, &scratch_folder()?, None)?;
     original.check_identity()?;
 
     // Make the cleaned device, with the user's answers, and publish it if it passes all checks.
@@ -116,6 +126,14 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
     let candidate = if kept.len() == questions.len() { candidate } else { maker.make(&kept)? };
     args.privacy.show_changes(&candidate.clean)?;
     warn_about_fixed_hosts(&material, &candidate.clean);
+    let agent = agent.filter(|_| candidate.device.is_learned());
+    let candidate = match &agent {
+        Some(agent) => {
+            let _scratch = ScratchFolder::start();
+            with_elapsed_time("checking", "trying the agent on the device", || maker.prove(candidate, agent))?
+        }
+        None => candidate,
+    };
     let device = &candidate.device;
     let text = pull_request::text(&id, &facts, device, &candidate.clean, kept.len());
     candidate.audit(&text, &facts)?;
@@ -125,7 +143,14 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
     }
     publish(&folder, device, &text)?;
 
-    print_result(device, &folder, &id)
+    let check = match (agent, drafting::recorded_agent(&material.sources)) {
+        (Some(agent), _) => Some(format!("checked: {} works on the cleaned device", agent.display())),
+        (None, Some(name)) if device.is_learned() => Some(format!(
+            "not checked: whether {name} works on the cleaned device; give its path with --agent"
+        )),
+        (None, _) => None,
+    };
+    print_result(device, &folder, &id, check)
 }
 
 /// Says if a host was replaced that the agent chooses by itself. Only the user knows whether it is private.
@@ -142,12 +167,18 @@ fn warn_about_fixed_hosts(material: &ContributedMaterial, clean: &CleanDocuments
 }
 
 /// Prints what is known about the published device, and what the user should do next.
-fn print_result(device: &AssembledDevice, folder: &Path, id: &str) -> Result<ExitKind, VerbError> {
+fn print_result(
+    device: &AssembledDevice,
+    folder: &Path,
+    id: &str,
+    agent_check: Option<String>,
+) -> Result<ExitKind, VerbError> {
     output::line("\nThe device:")?;
     device.report().iter().try_for_each(|line| output::line(format_args!("  {}", harmless(line))))?;
     output::line(
         "  checked: the cleaned recordings behave like the originals, and a second search finds no replaced value",
     )?;
+    agent_check.iter().try_for_each(|line| output::line(format_args!("  {}", harmless(line))))?;
     output::line(
         "\nDates, small numbers and device and protocol terms are kept, even if you use one as a name or a password.",
     )?;

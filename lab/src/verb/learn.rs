@@ -159,7 +159,7 @@ fn check_amended(mut chosen: ChosenDraft, named: &[NamedTranscript]) -> Result<C
     Ok(chosen)
 }
 
-fn agent_variables(names: &[String]) -> AgentVariables {
+pub(super) fn agent_variables(names: &[String]) -> AgentVariables {
     let mut variables = AgentVariables::default();
     for name in names.iter().map(String::as_str).chain(["PYTHONPATH"]) {
         if let Ok(value) = std::env::var(name) {
@@ -176,7 +176,7 @@ fn describe_trials(named: &[NamedTranscript]) -> &'static str {
     "trying the agent on the drafts"
 }
 
-fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {
+pub(super) fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {
     if !path.is_file() {
         return Err(VerbError::new(
             ExitKind::Input,
@@ -233,7 +233,7 @@ pub(super) fn sort(named: &mut [NamedTranscript]) -> Vec<String> {
 }
 
 /// Says why no draft was learned. Advice to record an off and an on is given only if those are missing.
-fn describe_failure(NoDraft { template, replay }: &NoDraft, named: &[NamedTranscript]) -> String {
+pub(super) fn describe_failure(NoDraft { template, replay }: &NoDraft, named: &[NamedTranscript]) -> String {
     let kinds = named.iter().flat_map(|named| named.transcript.actions()).map(|action| action.kind());
     let kinds = Vec::from_iter(kinds);
     let has_both =

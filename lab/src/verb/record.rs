@@ -9,7 +9,9 @@ mod outcome;
 pub(crate) mod plugin;
 mod programs;
 mod real_device;
+mod secrets;
 mod surroundings;
+mod trust;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -17,9 +19,9 @@ use std::process::ExitStatus;
 
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
-use fencelab_recorder::run::{CommandIntent, RecordedCommand};
+use fencelab_recorder::run::CommandIntent;
 use fencelab_recorder::{RedactingWriter, redacting_writer};
-use fencelab_transcript::scan::{SHORTEST, SecretScan};
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{ActionMark, ClientIdentity, LinkInfo, TranscriptHeader};
 use login::LoginSearch;
 use real_device::RecordedDevice;
@@ -94,6 +96,12 @@ pub(crate) struct RecordArgs {
     /// Write the CA certificate that an HTTPS client needs to verify the recorder.
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
+    /// A PEM file with the authority of the device's certificate, or with that certificate itself.
+    ///
+    /// The recorder's certificate is valid only if the device's is. By default, fencelab checks it with the file that
+    /// the command names, with those of SSL_CERT_FILE, REQUESTS_CA_BUNDLE and CURL_CA_BUNDLE, or with the system's.
+    #[arg(long, value_name = "FILE")]
+    trust: Vec<PathBuf>,
     /// The action that the recorded client performs. By default, fencelab reads the action from the command's
     /// arguments.
     #[arg(long, value_name = "ACTION", conflicts_with = "walk", value_parser = ACTIONS)]
@@ -117,6 +125,10 @@ pub(crate) struct RecordArgs {
     /// --crawl. The client must still log in itself.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
+    /// Keep this value in the transcript, although it looks like a password or a token. The device's login is always
+    /// masked.
+    #[arg(long, value_name = "VALUE")]
+    keep: Vec<String>,
     /// Give the command a network that holds only the recorder, as for an agent that fencelab starts by itself.
     #[arg(long, hide = true)]
     isolate: bool,
@@ -237,9 +249,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
         (Some(command), RecordedDevice::Port(port, _)) => Surroundings::for_serial_port(args, command, port),
         (None, _) => Surroundings::usual(args),
     };
-    if let Some(list) = surroundings.key_list.clone() {
-        link = link.with_key_list(list);
-    }
+    link = link.with_trust(trust::of_command(args, command.as_ref(), &device, &surroundings)?);
     let has_placeholders =
         command.as_ref().is_some_and(|it| it.has_placeholder("{port}") || it.has_placeholder("{path}"));
     let mut info = link.info(device.port_number());
@@ -249,10 +259,8 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
         search.note_likeliest(&mut header, link.secrets());
     }
     let mut recording = start(path, args.force, header, link.secrets())?;
-    // Without a name around it, a short secret cannot be told from the number of a plug.
-    let named = command.iter().flat_map(RecordedCommand::secrets).filter(|secret| secret.len() >= SHORTEST);
-    recording
-        .add_secrets(named.fold(SecretScan::new(), |scan, secret| scan.with("secret", secret)).secrets());
+    let secrets = secrets::CommandSecrets::new(args, command.as_ref());
+    recording.add_secrets(secrets.named.secrets());
 
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
@@ -283,6 +291,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     };
 
     let summary = proxy.finish().or_exit(ExitKind::System)?;
+    secrets.mask_doubtful(path)?;
     if let Some(failure) = search.as_ref().and_then(LoginSearch::failure) {
         return Err(outcome::with_kept_file(failure, path));
     }

@@ -1,6 +1,7 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
 mod scripts;
+mod trust;
 mod under_faults;
 mod ways_out;
 
@@ -229,7 +230,10 @@ fn ssh_is_replayed_with_its_input_and_without_its_key() {
     fixture.copy(sshd.identity(), "key");
     fixture.write("input", "echo outlet 3 off\nexit\n");
     fixture.write("other", "echo outlet 3 on\nexit\n");
-    let command = format!("ssh -F none -T -i key -p {} 127.0.0.1 < input", sshd.address.port());
+    let command = format!(
+        "ssh -F none -o StrictHostKeyChecking=accept-new -T -i key -p {} 127.0.0.1 < input",
+        sshd.address.port()
+    );
     let record = format!("chmod 600 key; fencelab record --link ssh --device {} -o off.jsonl", sshd.address);
     shell(&fixture, &format!("{record} -- {command}")).assert_success().assert_prints("outlet 3 off");
     std::fs::remove_file(fixture.path("key")).unwrap();

@@ -4,7 +4,8 @@
 
 use std::collections::HashMap;
 
-use fencelab_transcript::{EventKind, Map, MessageBody, Transcript};
+use fencelab_secrets::http;
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
 use serde_json::Value;
 
 use super::kind::PrivateKind;
@@ -42,9 +43,28 @@ impl PrivacySurvey {
                 _ => {}
             }
         }
+        self.read_fixed_words(transcript);
         streams::survey(self, file, &transcript.events);
         snmp::survey(self, file, &transcript.events);
         ipmi::survey(self, file, &transcript.events);
+    }
+
+    /// Notes the words that belong to the device even if a user has the same name, as a factory account often has.
+    fn read_fixed_words(&mut self, transcript: &Transcript) {
+        // Over SSH, the client has logged in before the device greets it.
+        let mut has_logged_in = transcript.header.link.protocol == "ssh";
+        for event in &transcript.events {
+            let EventKind::Say { from, body: MessageBody::Text(text) } = &event.kind else { continue };
+            let fixed = match from {
+                Side::Agent if http::starts_message(text.as_bytes()) => text.split([' ', '?', ';']).nth(1),
+                Side::Device if !has_logged_in => Some(text.as_str()),
+                _ => None,
+            };
+            has_logged_in |= *from == Side::Agent;
+            let words =
+                fixed.into_iter().flat_map(|text| text.split(|letter: char| !letter.is_alphanumeric()));
+            self.fixed_words.extend(words.map(|word| word.to_lowercase().into_bytes()));
+        }
     }
 
     /// Reads the call of a program, or its answer.

@@ -60,6 +60,9 @@ pub struct PrivacySurvey {
     pub(super) port_names: HashSet<Vec<u8>>,
     /// The names of the members of JSON objects, and the words in the names of HTTP header fields, in lower case.
     pub(super) member_names: BTreeSet<String>,
+    /// The words in the paths of HTTP requests and in the greetings of consoles, in lower case. They come before any
+    /// login, or are the same for all users.
+    pub(super) fixed_words: HashSet<Vec<u8>>,
     /// Whether a recording has texts in which a client looks for words.
     pub(super) has_dialogues: bool,
     /// Where the survey is reading.
@@ -327,6 +330,8 @@ impl PrivacySurvey {
             } else {
                 ValueFate::Left
             }
+        } else if found.kind == PrivateKind::User && self.fixed_words.contains(text.as_bytes()) {
+            doubt("also in a path or a greeting, where it does not log in", DeviceNeed::Possible)
         } else if found.kind == PrivateKind::Name && self.has_dialogues && is_camel_case(word) {
             doubt("written like a name in the protocol", DeviceNeed::Possible)
         } else {

@@ -30,6 +30,7 @@ use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Side, Transcript};
 
 use super::recognise::describe_unknown;
+use crate::link::ClientTrust;
 use crate::link::console::StreamCarrier;
 use crate::link::{self, RecordedProtocol, StreamSettings};
 pub use agent_log::LOG_GAP;
@@ -324,7 +325,7 @@ pub fn import(
         transcript(
             base_name,
             protocol,
-            &StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None },
+            &StreamSettings { carrier, prompts: options.prompts.clone(), trust: ClientTrust::default() },
             sessions,
             options,
         )

@@ -17,6 +17,7 @@ use self::entry::{HarEntry, HarServer};
 use self::losses::{ArchiveLosses, EntryLoss};
 use super::console::ConsoleOptions;
 use super::console::transcript::partly_masked;
+use crate::link::ClientTrust;
 use crate::link::console::StreamCarrier;
 use crate::link::web::{HTTP, HTTPS, REDFISH, WebProtocol};
 use crate::link::{RecordedProtocol, StreamSettings};
@@ -84,7 +85,8 @@ pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarI
         let web = protocol(&entries);
         let carrier =
             if web.name() == HTTP.name() { StreamCarrier::Http } else { StreamCarrier::Https(None) };
-        let streams = StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None };
+        let streams =
+            StreamSettings { carrier, prompts: options.prompts.clone(), trust: ClientTrust::default() };
         let sessions =
             entries.into_iter().map(|entry| entry.into_session(start.unwrap_or_default(), is_dated));
         (label(&server), partly_masked(base_name, web, &streams, sessions.collect(), options, &mut redactor))

@@ -18,6 +18,7 @@ use super::frames;
 use super::pcap::{CaptureImport, DeviceDialogue, ImportError};
 use super::tally::PacketTally;
 use super::tcp::{self, ConnectionTable, HalfConnection, StreamPiece, TcpConnection};
+use crate::link::ClientTrust;
 use crate::link::console::{RawConsole, StreamCarrier, TelnetConsole};
 use crate::link::{RecordedProtocol, StreamSettings};
 use crate::memory::MemoryBudget;
@@ -94,7 +95,8 @@ pub fn import(name: &str, source: impl Read, options: &ConsoleOptions) -> Result
         } else {
             (&RawConsole, StreamCarrier::Raw)
         };
-        let streams = StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None };
+        let streams =
+            StreamSettings { carrier, prompts: options.prompts.clone(), trust: ClientTrust::default() };
         dialogues.push(DeviceDialogue {
             device,
             transcript: transcript(base_name, protocol, &streams, sessions, options),

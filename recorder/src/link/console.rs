@@ -9,7 +9,7 @@ use fencelab_wire::Secret;
 use fencelab_wire::serial::Line;
 use fencelab_wire::tls::ClientCertificate;
 
-use super::{DeviceLink, LinkKind, RecordedProtocol};
+use super::{ClientTrust, DeviceLink, LinkKind, RecordedProtocol};
 
 /// The name in `redacted` for given passwords and for input at a password prompt.
 const REDACTED: &[&str] = &["password"];
@@ -50,8 +50,8 @@ pub struct StreamSettings {
     pub carrier: StreamCarrier,
     /// Which prompts ask for a secret.
     pub prompts: Prompts,
-    /// See [`DeviceLink::with_key_list`].
-    pub(crate) key_list: Option<PathBuf>,
+    /// See [`DeviceLink::with_trust`].
+    pub(crate) trust: ClientTrust,
 }
 
 /// The transport of a stream.
@@ -113,7 +113,7 @@ fn link(
     let prompts = words.fold(Prompts::new(), Prompts::with);
     DeviceLink::new(
         protocol,
-        LinkKind::Streams(StreamSettings { carrier, prompts, key_list: None }),
+        LinkKind::Streams(StreamSettings { carrier, prompts, trust: ClientTrust::default() }),
         secrets(logins),
     )
 }

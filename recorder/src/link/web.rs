@@ -4,7 +4,7 @@ use fencelab_transcript::turns::Prompts;
 use fencelab_wire::tls::ClientCertificate;
 
 use super::console::{ConsoleCredential, StreamCarrier};
-use super::{DeviceLink, LinkKind, RecordedProtocol, StreamSettings, console};
+use super::{ClientTrust, DeviceLink, LinkKind, RecordedProtocol, StreamSettings, console};
 
 /// The names in `redacted`. These secrets are recognised by their field names, even if their values were not
 /// given.
@@ -50,7 +50,7 @@ pub fn link_with_certificate(
     let carrier = if web.is_encrypted { StreamCarrier::Https(certificate) } else { StreamCarrier::Http };
     DeviceLink::new(
         web,
-        LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new(), key_list: None }),
+        LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new(), trust: ClientTrust::default() }),
         console::secrets(logins),
     )
 }

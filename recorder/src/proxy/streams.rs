@@ -97,14 +97,22 @@ async fn serve(client: TcpStream, device: DeviceAddress, link: StreamSettings, r
     match link.carrier {
         StreamCarrier::Http => http::relay_plain(client, upstream, &device, reporters).await,
         StreamCarrier::Https(certificate) => {
-            tls::relay(client, upstream, &device, certificate, accepted, reporters).await;
+            tls::relay(
+                client,
+                upstream,
+                &device,
+                (certificate, &link.trust.authorities),
+                accepted,
+                reporters,
+            )
+            .await;
         }
         StreamCarrier::Raw | StreamCarrier::Telnet | StreamCarrier::Serial(_) => {
             let reporter = reporters.open(Map::new());
             relay::relay(client, upstream, reporter).await;
         }
         StreamCarrier::Ssh(identity) => {
-            ssh::relay(client, upstream, (identity, link.key_list), accepted, reporters).await;
+            ssh::relay(client, upstream, (identity, link.trust), accepted, reporters).await;
         }
     }
 }

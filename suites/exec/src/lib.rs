@@ -31,7 +31,7 @@ mod script;
 mod shebang;
 pub mod source;
 pub mod source_change;
-mod source_mask;
+pub mod source_mask;
 pub mod source_report;
 pub mod stubs;
 pub mod testability;

@@ -4,19 +4,29 @@
 
 use std::ops::Range;
 
+use fencelab_transcript::doubts;
 use fencelab_transcript::scan::{SHORTEST, given};
 
 use crate::environment::AgentVariables;
 
 const MASK: &str = "********";
 
-/// Returns a source without the secrets that it defines, and without those that the agent is given.
-pub(crate) fn mask(text: &str, is_shell: bool, environment: &AgentVariables) -> String {
+/// Returns the constants that a source defines as secrets.
+#[must_use]
+pub fn find_secrets(text: &str, is_shell: bool) -> Vec<&str> {
     let mut secrets = quoted_secrets(text, is_shell);
     secrets.extend(unquoted_secrets(text, is_shell));
     secrets.extend(private_keys(text));
     secrets.retain(|secret| !secret.trim().is_empty());
+    secrets
+}
 
+/// Returns a source without the secrets that it defines, and without those that the agent is given.
+pub(crate) fn mask(text: &str, is_shell: bool, environment: &AgentVariables) -> String {
+    let mut secrets = find_secrets(text, is_shell);
+    // The recorder masks these too. Here they count only in code, because a comment may have any word.
+    let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    secrets.extend(code.flat_map(doubts::words).filter(|word| doubts::is_long_random(word.as_bytes())));
     let mut ranges = Vec::from_iter(secrets.iter().map(|secret| range_in(text, secret)));
     ranges.sort_by_key(|range| range.start);
     let mut masked = String::new();

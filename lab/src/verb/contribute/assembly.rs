@@ -15,6 +15,7 @@ use fencelab_transcript::DeviceIdentity;
 use toml::Value;
 
 use super::description::{self, DeviceList};
+use super::drafting;
 use super::material::ContributedMaterial;
 use super::questions::ContributionFacts;
 use super::sources::SourceRecording;
@@ -51,7 +52,7 @@ pub(super) fn proposal(sources: &[SourceRecording]) -> DeviceIdentity {
     let unknown = DeviceIdentity::new(UNKNOWN, UNKNOWN);
     // A trial device may know more than the headers. If none can be made, that is no error here, because the recordings
     // may still be evidence for an existing device.
-    let drafted = draft(sources, &unknown).ok().and_then(|(draft, _)| {
+    let drafted = draft(sources, &unknown, None).ok().and_then(|(draft, _)| {
         let table: toml::Table = draft.description.parse().ok()?;
         let text = |key: &str| Some(table.get("device")?.get(key)?.as_str()?.trim().to_owned());
         Some(DeviceIdentity {
@@ -69,7 +70,11 @@ pub(super) fn proposal(sources: &[SourceRecording]) -> DeviceIdentity {
 }
 
 /// Makes a new device. Also returns how many of the recordings, from the first on, it is made of.
-fn draft(sources: &[SourceRecording], device: &DeviceIdentity) -> Result<(DeviceDraft, usize), VerbError> {
+fn draft(
+    sources: &[SourceRecording],
+    device: &DeviceIdentity,
+    agent: Option<&Path>,
+) -> Result<(DeviceDraft, usize), VerbError> {
     let recordings: Vec<&DeviceRecording> = sources.iter().map(|source| &source.recording).collect();
     let credit = sources.first().and_then(|source| source.credit.as_deref());
     let named = |recording: &&DeviceRecording| match recording {
@@ -87,17 +92,15 @@ fn draft(sources: &[SourceRecording], device: &DeviceIdentity) -> Result<(Device
         return Ok((draft, 1));
     }
 
-    let learned = fencelab_learn::learn(&named, &LearnOptions::default()).map_err(|error| {
-        VerbError::new(ExitKind::Input, crate::verb::learn::with_commands(&error, &named))
-    })?;
+    let learned = drafting::choose(&named, agent)?.learned;
     let proof = &learned.proof;
     let wrong: Vec<_> = proof.differences.iter().filter(|difference| difference.power).collect();
     let mut notes: Vec<String> = learned.notes.iter().map(ToString::to_string).collect();
     notes.extend(wrong.iter().take(LISTED).map(|difference| format!("wrong: {difference}")));
-    notes.push(format!(
-        "proof: {} of {} recorded requests are answered as recorded",
-        proof.agreed, proof.asked
-    ));
+    notes.push(match proof.asked {
+        0 => "the device repeats the recorded answers of one plug".to_owned(),
+        asked => format!("proof: {} of {asked} recorded requests are answered as recorded", proof.agreed),
+    });
     let recorded =
         learned.recorded.iter().map(|(name, text)| ((*name).to_owned(), text.clone().into_bytes()));
     let files =
@@ -122,11 +125,12 @@ impl AssembledDevice {
     /// Makes a device of the recordings, or copies the base, and writes it into `folder`.
     ///
     /// It is written twice: first so that it can be loaded and compared with the recordings, and then with the results
-    /// of that in its description.
+    /// of that in its description. An `agent` chooses the kind of a new device, and must work on it.
     pub(super) fn new(
         material: &ContributedMaterial,
         facts: &ContributionFacts,
         folder: &Path,
+        agent: Option<&Path>,
     ) -> Result<Self, VerbError> {
         let sources = &material.sources;
         let base = material.base.as_ref().map(|base| (base.id.clone(), base.files.clone()));
@@ -136,7 +140,7 @@ impl AssembledDevice {
                 let description = fencelab_base::encoding::decode(bytes).text;
                 (DeviceDraft { description, files: files.clone(), notes: Vec::new(), proof: None }, 0)
             }
-            None => draft(sources, &facts.device)?,
+            None => draft(sources, &facts.device, agent)?,
         };
         let DeviceDraft { description: mut text, files, notes, proof } = draft;
         let mut device = Self { files, base, notes, proof, plugs: Vec::new(), fits: Vec::new() };
@@ -259,6 +263,11 @@ impl AssembledDevice {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether it was learned from dialogues, and not made of a snapshot or copied.
+    pub(super) fn is_learned(&self) -> bool {
+        self.proof.is_some()
     }
 
     /// Returns whether the device switches as recorded.

@@ -1,7 +1,7 @@
 //! Makes the device of cleaned recordings, and finds out which unknown texts it needs.
 
 use std::collections::{BTreeSet, HashSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use fencelab_recorder::anonymize::audit::OriginalSearch;
 use fencelab_recorder::anonymize::{
@@ -46,13 +46,41 @@ impl<'a> CandidateMaker<'a> {
             })?;
         let material = self.material.cleaned(&clean, self.facts);
         let folder = super::scratch_folder()?;
-        let device =
-            AssembledDevice::new(&material, self.facts, &folder).map_err(|failure| match failure.exit {
+        let device = AssembledDevice::new(&material, self.facts, &folder, None).map_err(|failure| {
+            match failure.exit {
                 ExitKind::System => failure,
                 _ => assembly::changed_behaviour(&format!("{:#}", failure.error)),
-            })?;
+            }
+        })?;
         device.check_same_behaviour(self.original, &clean)?;
         Ok(CandidateDevice { device, folder, clean, material })
+    }
+
+    /// Makes a candidate again with the help of the recorded agent, which must work on it.
+    pub(super) fn prove(
+        &self,
+        candidate: CandidateDevice,
+        agent: &Path,
+    ) -> Result<CandidateDevice, VerbError> {
+        let folder = super::scratch_folder()?;
+        let failure = match AssembledDevice::new(&candidate.material, self.facts, &folder, Some(agent)) {
+            Ok(device) => return Ok(CandidateDevice { device, folder, ..candidate }),
+            Err(failure) => failure,
+        };
+
+        // A replacement is to blame only if the agent works on the device of the original recordings.
+        Err(match AssembledDevice::new(self.material, self.facts, &super::scratch_folder()?, Some(agent)) {
+            Ok(_) => assembly::changed_behaviour(&format!("{:#}", failure.error)),
+            Err(failure) => VerbError::new(
+                ExitKind::Untested,
+                format!(
+                    "nothing was written, because {} fails even without any replacement: {:#}\nName the recorded agent \
+                     with --agent; `fencelab learn --agent` shows the details",
+                    agent.display(),
+                    failure.error
+                ),
+            ),
+        })
     }
 
     /// Returns the texts about which the user has to decide, and the candidate in which all of them are kept.

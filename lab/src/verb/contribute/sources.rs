@@ -141,6 +141,13 @@ impl SourceRecording {
         }
     }
 
+    pub(super) fn named_mut(&mut self) -> Option<&mut NamedTranscript> {
+        match &mut self.recording {
+            DeviceRecording::Transcript(named) => Some(named),
+            DeviceRecording::Crawl { .. } => None,
+        }
+    }
+
     /// Writes what `lint --strict` asks for into the header of a transcript.
     pub(super) fn fill_header(&mut self, facts: &ContributionFacts) {
         let DeviceRecording::Transcript(named) = &mut self.recording else { return };

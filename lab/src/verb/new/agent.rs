@@ -34,6 +34,8 @@ pub(super) struct RealAgent {
     pub(super) metadata: Option<AgentMetadata>,
     pub(super) call: CallTemplate,
     pub(super) login: Login,
+    /// The files of its options with which it verifies the device.
+    pub(super) authorities: Vec<String>,
     /// The plugs that may be switched. It is empty for a device whose agent takes no plug.
     pub(super) plugs: Vec<String>,
     pub(super) host: String,
@@ -72,6 +74,7 @@ impl RealAgent {
             metadata,
             call,
             login: Login::default(),
+            authorities: Vec::new(),
             plugs: args.plug.clone(),
             host,
             port,
@@ -91,7 +94,7 @@ impl RealAgent {
 
         avoid_proxies(&mut agent.call, args);
         if args.link != Some(LinkName::Command) {
-            certificate::mark_files(&mut agent.call);
+            agent.authorities = certificate::mark_files(&mut agent.call);
         }
         agent.login = Login::take_from(&mut agent.call, agent.metadata.as_ref(), args, questions)?;
         Ok(agent)

@@ -22,7 +22,9 @@ pub(super) fn variables(call: &CallTemplate) -> Vec<(String, String)> {
 
 /// Puts the lab's authority in place of each file of certificates that is not the agent's own. Its own files get
 /// absolute paths, because tests run in another folder.
-pub(super) fn mark_files(call: &mut CallTemplate) {
+///
+/// Returns the replaced files. The recorder checks the device with them, as the agent would.
+pub(super) fn mark_files(call: &mut CallTemplate) -> Vec<String> {
     let files = [files_with(call, "PRIVATE KEY"), files_with(call, "CERTIFICATE")].concat();
     for option in call.options.iter_mut().filter(|option| files.contains(&option.value)) {
         if let Ok(path) = std::path::absolute(&option.value) {
@@ -33,7 +35,7 @@ pub(super) fn mark_files(call: &mut CallTemplate) {
     let own = find_login(call).map(|(chain, _)| chain);
     // With a key that cannot be read, any certificate may be the agent's.
     if own.is_none() && !files_with(call, "PRIVATE KEY").is_empty() {
-        return;
+        return Vec::new();
     }
 
     let mut authorities = files_with(call, "CERTIFICATE");
@@ -41,6 +43,7 @@ pub(super) fn mark_files(call: &mut CallTemplate) {
     for option in call.options.iter_mut().filter(|option| authorities.contains(&option.value)) {
         AUTHORITY.clone_into(&mut option.value);
     }
+    authorities
 }
 
 /// Returns the files of a certificate and of its key.

@@ -105,8 +105,9 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
     let shown = Vec::from_iter(words.iter().chain(&names).map(|word| shell_quote(word))).join(" ");
     eprintln!("\nTo test again, or in CI:  fencelab {shown}");
     eprintln!(
-        "To share the device:      fencelab contribute {}/*.jsonl",
-        shell_quote(&as_path(&folder.path))
+        "To share the device:      fencelab contribute {}/*.jsonl --agent {}",
+        shell_quote(&as_path(&folder.path)),
+        shell_quote(&as_path(&agent.program))
     );
     eprintln!(
         "The recordings and the draft are in {}. The test saves its findings in {}.\n",

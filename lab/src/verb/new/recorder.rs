@@ -200,6 +200,8 @@ impl<'a> Recorder<'a> {
         if call.holds(AUTHORITY) {
             command.args(["--ca", &authority]);
         }
+        command.args(self.agent.authorities.iter().map(|file| format!("--trust={file}")));
+        command.args(self.args.keep.iter().map(|value| format!("--keep={value}")));
         command.arg("--unsent-marker").arg(unsent_marker(file));
         command.arg("-o").arg(file).arg("--").args(call.command(&text));
         command.envs(self.args.test.variables()).envs(login.variables(&call, password));

@@ -13,6 +13,7 @@ use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{ActionMark, LinkInfo};
 
 use super::RecordArgs;
+use crate::client_login::CommandLiterals;
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -132,6 +133,9 @@ fn site(args: &RecordArgs, command: &RecordedCommand) -> Result<RecordedSite, Ve
             .into_iter()
             .chain(command.agent_option('p', &["password", "passwd"]))
             .collect(),
-        secrets: others.chain(command.secrets()).collect(),
+        secrets: others
+            .chain(command.secrets())
+            .chain(CommandLiterals::read(command, &args.keep).secrets)
+            .collect(),
     })
 }

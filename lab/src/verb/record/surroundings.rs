@@ -9,13 +9,14 @@ use fencelab_exec::isolation;
 use fencelab_exec::sandbox::{ClientLayout, ClientNetwork, ClientSandbox};
 use fencelab_exec::testability::{named_programs, refuse_confined};
 use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, FIXED_PORT, PROXY_VARIABLES};
-use fencelab_recorder::link::LinkKind;
+use fencelab_recorder::link::{ClientTrust, LinkKind};
 use fencelab_recorder::proxy::{DeviceAddress, ProxySocket, RecordingSummary};
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, ListenLocation};
 use fencelab_transcript::Map;
 
 use super::RecordArgs;
+use super::trust::NamedCertificates;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::avoid_proxies;
 use crate::protocol::LinkName;
@@ -34,8 +35,8 @@ pub(super) struct Surroundings {
     /// The sandbox for that. It has the user's network.
     serial_sandbox: Option<ClientSandbox>,
     ssh: Option<SshWrapper>,
-    /// The list of the files that may hold the command's key for SSH.
-    pub(super) key_list: Option<PathBuf>,
+    /// The files in which the wrapper of ssh tells the recorder the keys of the command and of its device.
+    pub(super) trust: ClientTrust,
     /// The address of the device, if it leads to the recorder in the sandbox.
     device_address: Option<IpAddr>,
     /// Whether the command is an agent that fencelab starts by itself, and so gets the network of agents.
@@ -79,11 +80,11 @@ impl Surroundings {
         let has_ssh = args.link == LinkName::Ssh && args.has_usual_command();
         let ssh = has_ssh.then(SshWrapper::new).transpose().or_exit(ExitKind::System)?;
         let named_files = || client_login::named_files(command).into_iter().map(|file| file.path);
-        let key_list =
-            ssh.as_ref().map(|ssh| ssh.list_keys(named_files())).transpose().or_exit(ExitKind::System)?;
+        let trust = ssh.as_ref().map(|ssh| ssh.start_recording(device, named_files()));
+        let trust = trust.transpose().or_exit(ExitKind::System)?.unwrap_or_default();
         if knows_port && !is_confined {
             let link_fields = if names_proxy { fixed_address(device, true) } else { Map::new() };
-            return Ok(Self { ssh, key_list, is_tls, names_proxy, link_fields, ..Self::usual(args) });
+            return Ok(Self { ssh, trust, is_tls, names_proxy, link_fields, ..Self::usual(args) });
         }
 
         // Without the device's address, its name and `{host}` lead to 127.0.0.1.
@@ -93,6 +94,8 @@ impl Surroundings {
             .filter(|address| args.has_usual_command() && (!is_indirect || is_remote_ipv4(address)));
         let is_watched = args.has_usual_command();
         let replacements = ssh.as_ref().map(|ssh| ssh.replacements(device.name.as_deref(), device.socket));
+        let replacements =
+            replacements.or_else(|| is_tls.then(|| NamedCertificates::find(args, command).replacements()));
         let layout = ClientLayout {
             programs: named_programs(&args.command),
             network: Some(ClientNetwork { device_name: device.name.clone(), device_address, is_watched }),
@@ -122,7 +125,7 @@ impl Surroundings {
             sandbox,
             is_watched,
             ssh,
-            key_list,
+            trust,
             device_address,
             is_proxied,
             is_tls,

@@ -84,6 +84,7 @@ impl TranscriptClient {
             credentials: login.credentials.clone(),
             login: login.further.clone(),
             secrets: login.secrets.clone(),
+            doubts: login.doubts.clone(),
             real_time: real_time.map(str::to_owned),
             has_host_network: route.has_host_network(),
             is_recorded_client,

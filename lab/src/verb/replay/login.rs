@@ -8,12 +8,13 @@ use fencelab_devices::{Credentials, DeviceLogin};
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_serve::KeyLogin;
 use fencelab_transcript::call::CallTemplate;
+use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::{SHORTEST, SecretScan};
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::Secret;
 
-use crate::client_login::{FoundLogins, LoginSource, in_options};
+use crate::client_login::{CommandLiterals, FoundLogins, LoginSource, in_options};
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::{self, LAB_PASSWORD, variable};
 use crate::exit::VerbError;
@@ -35,6 +36,7 @@ pub(super) struct AcceptedLogin {
     /// How a message names the password, which it shows only if that is the published one.
     pub(super) password_name: String,
     pub(super) secrets: SecretScan,
+    pub(super) doubts: DoubtRules,
 }
 
 impl AcceptedLogin {
@@ -83,7 +85,9 @@ impl AcceptedLogin {
         users.retain(|user| *user != credentials.user);
         users.push(credentials.user.clone());
 
+        let (in_scripts, doubts) = CommandLiterals::read(command, &[]).masked_in(transcript);
         let secrets = collect_secrets(command, [&own, &options]);
+        let secrets = in_scripts.iter().fold(secrets, |scan, secret| scan.with("password", secret));
         let has_key = (is_usual || command.words().contains(&"-i")) && has_used_key(transcript);
         Self {
             further: ReplayLogin {
@@ -98,6 +102,7 @@ impl AcceptedLogin {
                 &credentials,
             ),
             secrets,
+            doubts,
             credentials,
             users,
         }

@@ -125,7 +125,10 @@ fn a_command_with_placeholders_can_wait_for_another_service() {
 #[test]
 fn the_usual_idioms_of_ssh_work_in_a_script() {
     let sshd = Sshd::start("");
-    let ssh = format!("ssh -F none -i key -p {} 127.0.0.1", sshd.address.port());
+    let ssh = format!(
+        "ssh -F none -o StrictHostKeyChecking=accept-new -i key -p {} 127.0.0.1",
+        sshd.address.port()
+    );
     for lines in [
         format!("echo 'echo outlet 3 is off' | {ssh} -T | grep -q 'is off'"),
         format!(

@@ -33,8 +33,8 @@ fn a_replay_gives_a_verdict_that_says_what_is_left_out() {
         run.report()["coverage"][0]["left-out"],
         json!(["other-plugs", "login", "list", "list-status"])
     );
-    run.assert_prints("state-unknown");
-    assert!(run.report()["coverage"][0]["left-out-faults"].as_array().unwrap().contains(&json!("stale")));
+    run.assert_prints("plug-absent");
+    assert!(run.report()["coverage"][0]["left-out-faults"].as_array().unwrap().contains(&json!("empty")));
     site.assert_no_file_has_the_password();
 }
 
@@ -51,6 +51,43 @@ fn a_false_off_is_found_on_a_replay() {
 
 /// A function by which the agent takes any other word than `ON` for off.
 const UNLESS_ON: &str = r#"is() { ask GET "/outlets/$plug"; if [[ $answer == *'"ON"'* ]]; then [ $1 = on ]; else [ $1 = off ]; fi; }"#;
+
+#[test]
+fn an_unknown_state_that_counts_as_off_is_found_on_a_replay() {
+    let site = Site::with_random_words();
+    site.run(AGREED).assert_success().assert_prints(REPLAY);
+    site.test_off("--fault state-unknown").assert_success();
+
+    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{UNLESS_ON}\nswitch() {{"));
+
+    site.test_off("--fault state-unknown").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_replay_can_be_contributed() {
+    let site = Site::with_random_words();
+    site.run(AGREED).assert_success().assert_prints("--agent ");
+    let facts = "--vendor Acme --model R4 --firmware 1 --licence CC0-1.0 --contributor Acme --keep-rest";
+
+    let line = format!(r#""$0" contribute my/web/*.jsonl --agent ./fence_web {facts}"#);
+    let run = site.fixture.run_command(&mut site.fixture.shell(&line));
+
+    run.assert_success().assert_prints("fence_web works on the cleaned device");
+}
+
+#[test]
+fn a_command_for_another_plug_is_found_whatever_its_state() {
+    let site = Site::new();
+    site.run(AGREED).assert_success();
+
+    site.fixture.edit("fence_web", r#"put "$plug" "$1""#, r#"put 2 "$1"; put "$plug" "$1""#);
+
+    for seed in 1..=4 {
+        site.test_off(&format!("--fault= --seed {seed}"))
+            .assert_exit(Exit::Findings)
+            .assert_prints("right-plug");
+    }
+}
 
 #[test]
 fn a_replay_has_no_answer_for_another_plug() {

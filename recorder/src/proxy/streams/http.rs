@@ -70,9 +70,9 @@ pub(super) async fn relay_plain(
 }
 
 /// Relays one connection to its end.
-pub(super) async fn relay<C: HttpTransport>(
-    mut client: C,
-    mut device: C,
+pub(super) async fn relay(
+    mut client: impl HttpTransport,
+    mut device: impl HttpTransport,
     route: &WebRoute<'_>,
     reporter: StreamReporter,
 ) {
@@ -109,10 +109,10 @@ pub(super) async fn relay<C: HttpTransport>(
 }
 
 /// Performs the actions, up to a request for another host. The error describes that host.
-async fn pass<C: HttpTransport>(
+async fn pass(
     outputs: Vec<RelayAction>,
-    client: &mut C,
-    device: &mut C,
+    client: &mut impl HttpTransport,
+    device: &mut impl HttpTransport,
     route: &WebRoute<'_>,
     reporter: &StreamReporter,
 ) -> Result<(), RefusedServer> {

@@ -1,12 +1,13 @@
 //! SSH. The recorder exchanges keys with each side, and passes the messages on as they are.
 //!
-//! The client sees the host keys of the lab. Its login, its channels and its requests go to the device, so a refusal and its
+//! The client sees the host keys of the lab, so the recorder checks that of the device. Its login, its channels and its requests go to the device, so a refusal and its
 //! delay are the device's own.
 
 mod channels;
 mod client_keys;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(in crate::proxy) mod fuzz;
+mod host_keys;
 mod login;
 mod message;
 mod signature;
@@ -14,7 +15,6 @@ mod transport;
 mod waits;
 
 use std::io;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use fencelab_transcript::{Map, Side};
@@ -22,8 +22,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::recording::ReporterFactory;
+use crate::link::ClientTrust;
 use crate::link::console::SshIdentity;
 use channels::ChannelTable;
+use host_keys::{HostVerdict, KnownHostKeys};
 use login::{LoginState, MessageAction};
 use transport::{SshRole, SshTransport};
 use waits::{DeviceWaits, SetupStep};
@@ -36,20 +38,27 @@ const BACKLOG_MAX: usize = 1 << 20;
 const READ_BYTES: usize = 16_384;
 
 const MISSING_KEY: &str = "the client offered a key that the recorder cannot read, for example one with a passphrase or in \
-     ssh-agent; give --credentials a file with identity=FILE and password=PASSPHRASE";
+     ssh-agent; give --credentials a file with that key as identity=FILE, and password=PASSPHRASE";
 
 /// Relays between one client and its device until one of them ends the connection. `accepted` is when the
 /// client has connected.
 pub(super) async fn relay(
     client: TcpStream,
     device: TcpStream,
-    (identity, key_list): (Option<SshIdentity>, Option<PathBuf>),
+    (identity, trust): (Option<SshIdentity>, ClientTrust),
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
+    let known = match KnownHostKeys::read(trust.host_keys.as_deref()) {
+        Ok(known) => known,
+        Err(error) => {
+            return reporters.refuse(Map::new(), format!("the known host keys cannot be read: {error}"));
+        }
+    };
     let mut client = SshSide { socket: client, transport: SshTransport::new(SshRole::Server) };
-    let mut device = SshSide { socket: device, transport: SshTransport::new(SshRole::Client) };
-    let mut login = LoginState::new(identity).with_key_list(key_list);
+    let mut device =
+        SshSide { socket: device, transport: SshTransport::new(SshRole::Client).preferring(known.types()) };
+    let mut login = LoginState::new(identity).with_key_list(trust.key_list);
     let mut channels = ChannelTable::new(reporters.clone());
     let mut waits = DeviceWaits::new(accepted);
     let (by, error) = 'relaying: loop {
@@ -69,7 +78,15 @@ pub(super) async fn relay(
                 Side::Device => (device, client),
                 // A login with a key needs the session id of the device, so the client waits for that.
                 Side::Agent if !device.is_established() => continue,
-                Side::Agent => (client, device),
+                Side::Agent => match known.judge(device.host_key()) {
+                    HostVerdict::Refuse => {
+                        return reporters.refuse(Map::new(), host_keys::describe_changed(device.host_key()));
+                    }
+                    verdict => {
+                        login.withholds_passwords = verdict == HostVerdict::WithholdPasswords;
+                        (client, device)
+                    }
+                },
             };
             // Messages wait while their receiver is far behind, unless the connection is ending and they are the last.
             let may_pass = to.output.len() < BACKLOG_MAX || moved.is_err();
@@ -85,6 +102,9 @@ pub(super) async fn relay(
     channels.close(by);
     if login.lacks_key && !login.is_accepted {
         reporters.warn(MISSING_KEY.to_owned());
+    }
+    if login.withholds_passwords {
+        reporters.warn(host_keys::describe_changed(device.transport.host_key()));
     }
     if !device.transport.is_established() {
         reporters.refuse(Map::new(), format!("no SSH session: {error}"));

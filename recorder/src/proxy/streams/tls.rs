@@ -1,8 +1,12 @@
 //! Relays HTTPS. TLS cannot be observed passively, so it is terminated on both sides: the client sees a
-//! certificate of the lab, and the device's certificate is not checked.
+//! certificate of the lab, which is valid only if the device's own is valid by the client's authorities.
 
-use std::fmt::Display;
+mod device_check;
+mod openssl;
+
 use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_transcript::Map;
@@ -14,6 +18,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use self::device_check::{CheckResult, DeviceCheck};
+use self::openssl::OpensslSide;
 use super::DeviceAddress;
 use super::http::{self, HttpTransport};
 use super::recording::ReporterFactory;
@@ -34,16 +40,30 @@ const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; wi
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
 
+/// The connection to the device.
+struct TlsDevice {
+    side: DeviceSide,
+    /// The kind of certificate that it has, by the client's authorities.
+    certificate: ServerCertificate,
+    /// Whether it has needed older TLS.
+    is_old: bool,
+}
+
+enum DeviceSide {
+    Rustls(TlsSide),
+    Openssl(Box<OpensslSide>),
+}
+
 /// Relays one connection to its end. `accepted` is when the client has connected.
 pub(super) async fn relay(
     mut client: TcpStream,
     device: TcpStream,
     address: &DeviceAddress,
-    certificate: Option<ClientCertificate>,
+    (certificate, authorities): (Option<ClientCertificate>, &[PathBuf]),
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
-    let (device, is_old) = match connect(device, address.name.as_deref(), certificate).await {
+    let device = match connect(device, address, certificate, authorities).await {
         Ok(connected) => connected,
         Err(why) => return reporters.refuse(Map::new(), why),
     };
@@ -51,39 +71,73 @@ pub(super) async fn relay(
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
 
     let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
-    let client = match accept(client, &route.names(), is_old).await {
+    let mut client = match accept(client, &route.names(), device.certificate, device.is_old).await {
         Ok(client) => client,
         Err(error) => {
-            let hint = "a client that verifies certificates must trust the certificate that --ca writes";
+            let hint = describe_certificate(device.certificate);
             return reporters
                 .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
         }
     };
-    http::relay(client, device, &route, reporters.open(details)).await;
+    // Many clients check the name only after the handshake, and then leave without a word.
+    if device.certificate == ServerCertificate::OtherName {
+        client.plain = client.receive().await;
+        if client.plain.is_empty() {
+            let hint = describe_certificate(device.certificate);
+            return reporters.refuse(Map::new(), format!("the client closed the TLS connection; {hint}"));
+        }
+    }
+    match device.side {
+        DeviceSide::Rustls(side) => http::relay(client, side, &route, reporters.open(details)).await,
+        DeviceSide::Openssl(side) => http::relay(client, *side, &route, reporters.open(details)).await,
+    }
 }
 
-/// Completes the client's handshake. `is_old` says that the device has needed older TLS, so that the client gets it too.
-async fn accept(client: TcpStream, names: &[String], is_old: bool) -> io::Result<TlsSide> {
+/// Says why a client may have refused the recorder's certificate.
+fn describe_certificate(of_device: ServerCertificate) -> &'static str {
+    match of_device {
+        ServerCertificate::Valid => {
+            "the device's certificate is valid, but a client with its own list of authorities must also trust the \
+             certificate that --ca writes"
+        }
+        ServerCertificate::OtherName => {
+            "the device's certificate is for another name than the one in --device, so the recorder's is too"
+        }
+        ServerCertificate::Untrusted | ServerCertificate::Expired => {
+            "the device's certificate has expired or is not signed by an authority that you trust, so the recorder's is \
+             not valid either. If you know the device's authority, name its file with --trust"
+        }
+    }
+}
+
+/// Completes the client's handshake. The client of an old device may insist on an old version, which only a build with
+/// `old-tls` can serve, and only with a certificate that nobody trusts.
+async fn accept(
+    client: TcpStream,
+    names: &[String],
+    kind: ServerCertificate,
+    is_old: bool,
+) -> io::Result<TlsSide> {
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let new_session = if is_old {
-        tls::old::acceptor(OLD)?
-    } else {
-        tls::acceptor_for_names(&names, ServerCertificate::Valid)?
-    };
+    let old =
+        (is_old && kind == ServerCertificate::Untrusted).then(|| tls::old::acceptor(OLD).ok()).flatten();
+    let new_session = old.map_or_else(|| tls::acceptor_for_names(&names, kind), Ok)?;
     let session = new_session()?;
     TlsSide::handshake(client, session).await
 }
 
-/// Returns the connection to the device and whether it needed older TLS, or why there is none.
+/// Returns the connection to the device, or why there is none.
 async fn connect(
     device: TcpStream,
-    name: Option<&str>,
+    address: &DeviceAddress,
     certificate: Option<ClientCertificate>,
-) -> Result<(TlsSide, bool), String> {
-    let not_tls = |error: &dyn Display| format!("the device does not speak TLS 1.2 or 1.3: {error}");
-    let address = device.peer_addr().map_err(|error| not_tls(&error))?;
-    let server = name.and_then(|name| name.to_owned().try_into().ok()).unwrap_or_else(|| address.ip().into());
-    let mut config = tls::unverified_client().map_err(|error| not_tls(&error))?;
+    authorities: &[PathBuf],
+) -> Result<TlsDevice, String> {
+    let name = address.name.clone().and_then(|name| name.try_into().ok());
+    let server = name.unwrap_or_else(|| address.socket.ip().into());
+    let mut config = tls::unverified_client().map_err(|error| format!("TLS cannot be set up: {error}"))?;
+    let check = DeviceCheck::new(authorities);
+    config.dangerous().set_certificate_verifier(Arc::clone(&check) as _);
     let has_certificate = certificate.is_some();
     let offer = CertificateOffer::add_to(&mut config, certificate);
 
@@ -94,20 +148,30 @@ async fn connect(
         }
         Ok::<_, io::Error>(side)
     };
-    let refusal = match modern.await {
-        Ok(side) => return Ok((side, false)),
+    let (why, is_old) = match modern.await {
+        Ok(side) => {
+            let CheckResult { certificate, names_authority } = check.result();
+            if certificate == ServerCertificate::Valid || !names_authority || offer.was_asked() {
+                return Ok(TlsDevice { side: DeviceSide::Rustls(side), certificate, is_old: false });
+            }
+            ("the recorder needs OpenSSL to check the device's certificate".to_owned(), false)
+        }
         Err(error) if offer.was_asked() && has_certificate => {
             return Err(format!("the device refuses the client's certificate: {error}"));
         }
         Err(_) if offer.was_asked() => return Err(ASKS_FOR_CERTIFICATE.to_owned()),
-        Err(error) => error,
+        Err(error) => {
+            (format!("the TLS handshake with the device failed ({error}), and older TLS was tried too"), true)
+        }
     };
 
-    let old = async {
-        TlsSide::handshake(TcpStream::connect(address).await?, tls::old::connect(name.unwrap_or_default())?)
-            .await
-    };
-    old.await.map(|side| (side, true)).map_err(|error| not_tls(&format_args!("{refusal}; {error}")))
+    match timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(address, authorities)).await {
+        Ok(Ok((side, certificate))) => {
+            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), certificate, is_old })
+        }
+        Ok(Err(error)) => Err(format!("{why}, but {error}")),
+        Err(_) => Err(format!("{why}, but the device did not answer")),
+    }
 }
 
 /// The socket and the TLS session of one side.
@@ -198,13 +262,39 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn a_device_is_valid_only_by_the_authorities_of_the_client() {
+        let authority = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&authority, tls::authority_certificate().unwrap()).unwrap();
+        let trusted = [authority.path().to_owned()];
+        for (shown, authorities, expected) in [
+            (ServerCertificate::Valid, &trusted[..], ServerCertificate::Valid),
+            (ServerCertificate::Valid, &[], ServerCertificate::Untrusted),
+            (ServerCertificate::Untrusted, &trusted, ServerCertificate::Untrusted),
+        ] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address: DeviceAddress = listener.local_addr().unwrap().into();
+            let socket = TcpStream::connect(address.socket).await.unwrap();
+            let names = ["127.0.0.1".to_owned()];
+            let far = accept(listener.accept().await.unwrap().0, &names, shown, false);
+
+            let (near, _far) = tokio::join!(connect(socket, &address, None, authorities), far);
+
+            assert_eq!(near.unwrap().certificate, expected, "{shown:?}");
+        }
+    }
+
+    #[tokio::test]
     async fn records_that_arrive_together_are_received_one_by_one() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
         let names = ["localhost".to_owned()];
-        let (near, far) = tokio::join!(connect(socket, None, None), accept(accepted, &names, false));
-        let ((mut near, _), mut far) = (near.unwrap(), far.unwrap());
+        let address = listener.local_addr().unwrap().into();
+        let far = accept(accepted, &names, ServerCertificate::Valid, false);
+        let (near, far) = tokio::join!(connect(socket, &address, None, &[]), far);
+        let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {
+            panic!("not rustls")
+        };
 
         far.tls.send(b"a").unwrap();
         far.tls.send(b"b").unwrap();

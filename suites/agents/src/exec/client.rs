@@ -20,6 +20,7 @@ use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{ClientSandbox, OtherHost};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
+use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
@@ -76,6 +77,8 @@ pub struct ClientSettings {
     pub login: ReplayLogin,
     /// What must not get into a report.
     pub secrets: SecretScan,
+    /// The rules for the other values that a report must not show.
+    pub doubts: DoubtRules,
     /// Why it cannot run on the virtual clock, if that is known in advance.
     pub real_time: Option<String>,
     /// Whether it keeps the user's network, and so may wait for a service that does not follow the virtual clock.
@@ -247,6 +250,7 @@ impl ClientRunner<'_> {
     pub(super) fn masked(&self, mut run: AgentRun) -> AgentRun {
         let mut redactor = Redactor::new(self.client.settings().secrets.clone());
         redactor.clean_all(&mut run.dialogue);
+        self.client.settings().doubts.mask(&mut run.dialogue, &mut redactor);
 
         let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
         let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);

@@ -37,6 +37,8 @@ pub(super) struct LoginState {
     pub(super) is_accepted: bool,
     /// Whether the client has offered a key that the recorder does not have.
     pub(super) lacks_key: bool,
+    /// Whether the host key of the device has changed, so that it must get no password.
+    pub(super) withholds_passwords: bool,
     identity: Option<SshIdentity>,
     /// The list of the files in which the client's own key is looked for.
     key_list: Option<PathBuf>,
@@ -119,13 +121,16 @@ impl LoginState {
         let method = fields.text()?;
         self.details.insert("user".to_owned(), String::from_utf8_lossy(user).into());
         self.details.insert("auth".to_owned(), method.as_str().into());
-        let key = match (&self.identity, &self.key_list) {
-            (None, Some(list)) if method == "publickey" => {
-                own_key(list, message, SshFields(fields.0), client_session)?
+        let key = match method.as_str() {
+            "publickey" => {
+                offered_key(message, SshFields(fields.0), client_session)?.and_then(|it| self.private_key(it))
             }
-            (identity, _) => identity.clone(),
+            _ => None,
         };
         Ok(match (method.as_str(), &key) {
+            ("password" | INTERACTIVE, _) if self.withholds_passwords => {
+                MessageAction::Answer(self.refusal("publickey", false))
+            }
             ("password", _) => {
                 let is_change = fields.flag()?;
                 self.secrets.push(Secret::new(fields.string()?));
@@ -165,10 +170,18 @@ impl LoginState {
     /// Returns a refusal that lists those of the methods that work through the recorder.
     fn refusal(&self, methods: &str, is_partial_success: bool) -> SshMessage {
         let has_keys = self.identity.is_some() || self.key_list.is_some();
-        let works =
-            |method: &&str| matches!(*method, "password" | INTERACTIVE) || *method == "publickey" && has_keys;
+        let works = |method: &&str| match *method {
+            "password" | INTERACTIVE => !self.withholds_passwords,
+            other => other == "publickey" && has_keys,
+        };
         let methods: Vec<&str> = methods.split(',').filter(works).collect();
         SshMessage::new(USERAUTH_FAILURE).string(methods.join(",")).flag(is_partial_success)
+    }
+
+    /// Returns the private half of the client's key. The recorder never logs in with another key than the client's.
+    fn private_key(&self, public: &[u8]) -> Option<SshIdentity> {
+        let given = self.identity.clone().filter(|key| signature::public(key).is_ok_and(|own| own == public));
+        given.or_else(|| client_keys::find(self.key_list.as_ref()?, public))
     }
 
     fn is_interactive(&self) -> bool {
@@ -176,18 +189,17 @@ impl LoginState {
     }
 }
 
-/// Returns the key that a client offers, if it is in a listed file. A client that signs must prove that it has the key,
+/// Returns the public key that a client offers. A client that signs must prove that it has the key,
 /// or anybody who knows the public half could log in through the recorder.
-fn own_key(
-    list: &std::path::Path,
+fn offered_key<'a>(
     message: &[u8],
-    mut fields: SshFields<'_>,
+    mut fields: SshFields<'a>,
     session_id: &[u8],
-) -> io::Result<Option<SshIdentity>> {
+) -> io::Result<Option<&'a [u8]>> {
     let (has_signature, _algorithm, public) = (fields.flag()?, fields.string()?, fields.string()?);
     let signed = SshMessage::default().string(session_id).bytes(&message[..message.len() - fields.0.len()]);
     if has_signature && signature::verify(public, &signed.0, fields.string()?).is_err() {
         return Ok(None);
     }
-    Ok(client_keys::find(list, public))
+    Ok(Some(public))
 }

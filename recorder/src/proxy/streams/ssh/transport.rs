@@ -60,6 +60,10 @@ pub(super) struct SshTransport {
     state: TransportState,
     peer_version: Vec<u8>,
     session_id: Vec<u8>,
+    /// The key with which the server has signed the first exchange.
+    host_key: Vec<u8>,
+    /// The types of host keys that a client asks for first.
+    preferred_types: Vec<String>,
     /// Whether both ends have agreed on OpenSSH's strict key exchange, which keeps others from inserting packets.
     is_strict: bool,
     incoming: PacketCodec,
@@ -77,11 +81,21 @@ impl SshTransport {
             state: TransportState::Greeting,
             peer_version: Vec::new(),
             session_id: Vec::new(),
+            host_key: Vec::new(),
+            preferred_types: Vec::new(),
             is_strict: false,
             incoming: PacketCodec::default(),
             outgoing: PacketCodec::default(),
             held: Vec::new(),
         }
+    }
+
+    pub(super) fn preferring(self, preferred_types: Vec<String>) -> Self {
+        Self { preferred_types, ..self }
+    }
+
+    pub(super) fn host_key(&self) -> &[u8] {
+        &self.host_key
     }
 
     /// Returns whether the first key exchange is complete.
@@ -151,7 +165,7 @@ impl SshTransport {
 
     /// Sends our offer of algorithms, and returns it.
     fn offer(&mut self) -> io::Result<Vec<u8>> {
-        let offer = offer::our_offer(self.role)?;
+        let offer = offer::our_offer(self.role, &self.preferred_types)?;
         self.write(&offer).map(|()| offer)
     }
 
@@ -215,6 +229,7 @@ impl SshTransport {
         // 7.2).
         if self.session_id.is_empty() {
             self.session_id.clone_from(&agreed.hash);
+            self.host_key.clone_from(&agreed.host_key);
         }
         self.write(&[NEWKEYS])?;
         // Each direction switches at its own NEWKEYS: ours now, and the peer's when its message arrives.

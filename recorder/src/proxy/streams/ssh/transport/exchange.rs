@@ -47,6 +47,7 @@ pub(super) struct KeyExchange {
 pub(super) struct KexResult {
     secret: Vec<u8>,
     pub(super) hash: Vec<u8>,
+    pub(super) host_key: Vec<u8>,
 }
 
 impl KeyExchange {
@@ -129,7 +130,7 @@ impl KeyExchange {
 
     /// As the client, takes the server's reply, checks its signature, and returns the result.
     fn check_reply(&self, ours: EphemeralKey, mut fields: SshFields<'_>) -> io::Result<KexResult> {
-        // Any host key is accepted. Like the agents, the recorder does not know the key of a device beforehand.
+        // The relay decides whether the key is trusted, before it passes anything on.
         let public_host_key = fields.string()?;
         let server_public = fields.string()?;
         let agreed = self.agree(public_host_key, ours, server_public)?;
@@ -190,6 +191,6 @@ impl KeyExchange {
         let hash_input =
             self.prologue.clone().string(host_key).bytes(&self.group.0).string(client).string(server);
         let secret = ours.agree(theirs)?;
-        Ok(KexResult { hash: self.hash(&hash_input.string(&secret)), secret })
+        Ok(KexResult { hash: self.hash(&hash_input.string(&secret)), secret, host_key: host_key.to_vec() })
     }
 }

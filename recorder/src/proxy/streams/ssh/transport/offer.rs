@@ -30,15 +30,21 @@ const COMPRESSION_LISTS: usize = 6;
 /// The number of lists, including the two for languages.
 const LIST_COUNT: usize = 10;
 
-/// Returns our `KEXINIT`.
-pub(super) fn our_offer(role: SshRole) -> io::Result<Vec<u8>> {
+/// Returns our `KEXINIT`. The signatures of the `preferred` types of keys come first.
+pub(super) fn our_offer(role: SshRole, preferred: &[String]) -> io::Result<Vec<u8>> {
     let (methods, signatures) = match role {
         SshRole::Client => (format!("{},{EXTENSIONS},{STRICT_CLIENT}", names(METHODS)), SIGNATURES),
         SshRole::Server => (format!("{},{STRICT_SERVER}", names(METHODS)), OWN_SIGNATURES),
     };
+    let mut signatures = Vec::from_iter(signatures.split(','));
+    signatures.sort_by_key(|name| {
+        let key_type = if name.starts_with("rsa-") { "ssh-rsa" } else { name };
+        preferred.iter().all(|it| it != key_type)
+    });
+    let signatures = signatures.join(",");
     let ciphers = names(CIPHERS);
     let macs = names(MACS);
-    let lists = [&methods, signatures, &ciphers, &ciphers, &macs, &macs, "none", "none", "", ""];
+    let lists = [&methods, &signatures, &ciphers, &ciphers, &macs, &macs, "none", "none", "", ""];
     let start = SshMessage::new(KEXINIT).bytes(&random(COOKIE_BYTES)?);
     Ok(lists.into_iter().fold(start, SshMessage::string).flag(false).number(0).0)
 }

@@ -1,0 +1,168 @@
+//! Finds the secrets that a script has in its own text, or in a file that it reads.
+
+use std::collections::BTreeSet;
+
+use fencelab_exec::source_mask;
+use fencelab_recorder::run::RecordedCommand;
+use fencelab_transcript::Transcript;
+use fencelab_transcript::call::SecretFile;
+use fencelab_transcript::doubts::{self, DoubtRules};
+use fencelab_transcript::scan::{SHORTEST, given};
+
+use super::files::{NamedFile, labelled_words, named_files};
+use super::{tool_passwords, variables};
+
+/// What the words of a command, its scripts and their files hold.
+pub(crate) struct CommandLiterals {
+    /// The values whose names or options mark them as secrets.
+    pub(crate) secrets: Vec<String>,
+    /// The rules for all other values.
+    pub(crate) doubts: DoubtRules,
+}
+
+impl CommandLiterals {
+    /// `kept` are the values that are known to be no secrets.
+    pub(crate) fn read(command: &RecordedCommand, kept: &[String]) -> Self {
+        let files = named_files(command);
+        let mut secrets = Vec::from_iter(files.iter().flat_map(named_secrets));
+        let mut source = command.words().join(" ") + "\n" + command.input();
+        for file in &files {
+            source.extend(["\n", &file.text]);
+        }
+        let used = Vec::from_iter(variables().filter(|(name, _)| source.contains(name)));
+        source.extend(used.iter().map(|(name, value)| format!("\n{name}='{value}'")));
+
+        let is_secret = |value: &String| {
+            value.len() >= SHORTEST && !command.intent().has_word(value) && !kept.contains(value)
+        };
+        secrets.retain(is_secret);
+        let given = possible_secrets(&source).into_iter().filter(is_secret).collect();
+        let kept = kept.iter().chain(&command.intent().plug).cloned().collect();
+        Self { secrets, doubts: DoubtRules { given, source, kept, has_only_given: false } }
+    }
+
+    /// Returns the values that the recorder has masked in a transcript, and rules that keep what the transcript shows.
+    pub(crate) fn masked_in(self, transcript: &Transcript) -> (Vec<String>, DoubtRules) {
+        let Self { mut secrets, mut doubts } = self;
+        let shown = transcript.canonical();
+        doubts.given.retain(|word| !shown.contains(word));
+        doubts.kept.insert(shown);
+        secrets.extend(std::mem::take(&mut doubts.given));
+        (secrets, doubts)
+    }
+
+    /// Leaves only the long tokens in doubt. An agent's source has many names of its device that look like passwords.
+    pub(crate) fn for_agent(mut self) -> Self {
+        self.doubts.given.retain(|word| doubts::is_long_random(word.as_bytes()));
+        self.doubts.has_only_given = true;
+        self
+    }
+}
+
+fn named_secrets(file: &NamedFile) -> Vec<String> {
+    let first_line = file.text.lines().next().unwrap_or_default();
+    let is_shell = match first_line.strip_prefix("#!") {
+        Some(interpreter) => {
+            interpreter.split([' ', '/']).any(|word| word.ends_with("sh") && word != "tclsh")
+        }
+        None => file.path.extension().is_none_or(|ending| ending != "py"),
+    };
+    let mut secrets =
+        Vec::from_iter(source_mask::find_secrets(&file.text, is_shell).into_iter().map(str::to_owned));
+
+    // What follows `password=` in a program is code.
+    if is_shell && !first_line.starts_with("#!") && !file.text.contains('(') {
+        secrets.extend(SecretFile::secrets_of("", &file.path.to_string_lossy()));
+    }
+    for line in file.text.lines() {
+        let words = Vec::from_iter(line.split_whitespace().map(|word| word.trim_matches(['"', '\''])));
+        secrets.extend(tool_passwords(&words));
+        // This is an assignment of Expect.
+        if let ["set", name, value] = words[..] {
+            secrets.extend(given::in_value(name, value).into_iter().map(str::to_owned));
+        }
+    }
+    secrets.retain(|secret| !secret.starts_with(['$', '`', '[']));
+    secrets
+}
+
+/// Returns the words that look like passwords or tokens, and the values of `p`, as in `u=admin&p=walnut`.
+fn possible_secrets(source: &str) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let labelled = labelled_words(source);
+    for (_, value) in labelled.iter().filter(|(label, _)| label.eq_ignore_ascii_case("p")) {
+        let word = doubts::words(value).next().filter(|word| word.starts_with(char::is_alphabetic));
+        // With a small number at its end, it is more likely a plug.
+        let is_plug = |word: &&str| (1..=2).contains(&word.matches(char::is_numeric).count());
+        found.extend(word.filter(|word| !is_plug(word) && !value.contains('(')).map(str::to_owned));
+    }
+
+    for word in labelled.iter().map(|(_, value)| *value).chain(doubts::words(source)) {
+        if doubts::is_password(word) || doubts::is_long_random(word.as_bytes()) {
+            found.insert(word.to_owned());
+            found.extend(
+                doubts::decode_base64(word)
+                    .map(|text| text.trim().to_owned())
+                    .filter(|it| doubts::is_password(it)),
+            );
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns all that would be masked for a script, which has a file `other` beside it.
+    fn found(script: &str, other: &str, kept: &[String]) -> Vec<String> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("off");
+        std::fs::write(&path, script).unwrap();
+        std::fs::write(folder.path().join("other"), other).unwrap();
+
+        let literals =
+            CommandLiterals::read(&RecordedCommand::new(&[path.display().to_string(), "3".into()]), kept);
+        literals.secrets.into_iter().chain(literals.doubts.given).collect()
+    }
+
+    #[test]
+    fn a_plain_word_is_found_by_its_name() {
+        for (script, other) in [
+            ("#!/bin/sh\nPASSWORD=walnut\nrun $PASSWORD", ""),
+            ("#!/bin/bash\nreadonly pdu_pass='walnut'\nrun $1", ""),
+            ("#!/bin/sh\n: \"${PW:=walnut}\"", ""),
+            ("#!/bin/sh\n. \"$(dirname \"$0\")/other\"", "export SECRET=walnut\n"),
+            ("#!/bin/sh\nyq . other $1", "pdu:\n  password: walnut\n"),
+            ("#!/bin/sh\ncurl -u root:walnut $1", ""),
+            ("#!/bin/sh\ncurl \"$1/set?u=admin&p=walnut&to=0\"", ""),
+            ("#!/usr/bin/python3\nlogin({'password': 'walnut'})", ""),
+            ("#!/usr/bin/perl\nmy $passwd = \"walnut\";", ""),
+            ("#!/usr/bin/expect\nset password walnut\n", ""),
+        ] {
+            assert!(found(script, other, &[]).contains(&"walnut".to_owned()), "{script}");
+        }
+    }
+
+    #[test]
+    fn a_password_without_a_name_is_found_by_its_form() {
+        for (script, other) in [
+            ("#!/bin/sh\nX=Maple41Tq", ""),
+            ("#!/bin/sh\nX=$(cat other)", "Maple41Tq\n"),
+            ("#!/bin/sh\nX=$(echo TWFwbGU0MVRx | base64 -d)", ""),
+        ] {
+            assert!(found(script, other, &[]).contains(&"Maple41Tq".to_owned()), "{script}");
+        }
+    }
+
+    #[test]
+    fn code_and_kept_values_are_no_secrets() {
+        let script = "#!/bin/sh\npassword=$1\np=outlet3\nTOKEN=walnut\nrun Relay1Off Maple41Tq";
+
+        let found = found(script, "", &["walnut".to_owned(), "Maple41Tq".to_owned()]);
+
+        for word in ["outlet3", "walnut", "Relay1Off", "Maple41Tq"] {
+            assert!(!found.contains(&word.to_owned()), "{word}");
+        }
+    }
+}

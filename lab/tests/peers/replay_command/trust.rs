@@ -1,0 +1,140 @@
+//! Under `record`, a command refuses the devices that it refuses by itself, and gives no secret away.
+
+use std::process::Command;
+
+use fencelab_peers::Sshd;
+
+use super::shell;
+use crate::fixture::{Fixture, Run};
+use crate::process::ServingProgram;
+
+/// Notes each request in the file `requests`. Its argument is a list of ciphers for TLS 1.2, or `plain`.
+const SERVER: &str = r#"
+import http.server, json, ssl, sys
+class Box(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        with open("requests", "a") as file:
+            print(self.path, file=file)
+        self.send_response(200)
+        self.send_header("Content-Length", "2")
+        self.end_headers()
+        self.wfile.write(b"OK")
+server = http.server.HTTPServer(("127.0.0.1", 0), Box)
+if sys.argv[1] != "plain":
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    context.set_ciphers(sys.argv[1])
+    context.load_cert_chain("device.pem", "device.key")
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+print(json.dumps({"port": server.server_port}), flush=True)
+server.serve_forever()
+"#;
+
+fn serve(fixture: &Fixture, ciphers: &str) -> (ServingProgram, String) {
+    let mut server = ServingProgram::start(
+        Command::new("python3").args(["-c", SERVER, ciphers]).current_dir(fixture.path("")),
+    );
+    let address = format!("127.0.0.1:{}", server.ready()["port"]);
+    (server, address)
+}
+
+fn record(fixture: &Fixture, link: &str, address: &str, command: &str) -> Run {
+    shell(
+        fixture,
+        &format!("fencelab record --link {link} --device {address} --force -o off.jsonl -- {command}"),
+    )
+}
+
+#[test]
+fn ssh_reaches_only_a_device_whose_key_it_accepts() {
+    let fixture = Fixture::new();
+    let switched = fixture.path("switched");
+    let sshd = Sshd::start(&format!("ForceCommand touch {}; echo OK", switched.display()));
+    fixture.copy(sshd.identity(), "key");
+    let port = sshd.address.port();
+    let files = format!(
+        "chmod 600 key; ssh-keyscan -H -p {port} 127.0.0.1 >right; echo \"[127.0.0.1]:{port} $(ssh-keygen -yf key)\" >wrong; : >empty"
+    );
+    shell(&fixture, &files).assert_success();
+
+    for address in [format!("-p {port} 127.0.0.1"), "-p {port} {host}".to_owned()] {
+        for (known, checking, is_reached) in [
+            ("right", "yes", true),
+            ("wrong", "yes", false),
+            ("wrong", "accept-new", false),
+            ("wrong", "no", true),
+            ("empty", "yes", false),
+            ("empty", "accept-new", true),
+        ] {
+            let ssh = format!(
+                "ssh -F none -i key -o UserKnownHostsFile={known} -o StrictHostKeyChecking={checking} {address} off 3"
+            );
+
+            let run = record(&fixture, "ssh", &sshd.address.to_string(), &ssh);
+
+            assert_eq!(std::fs::remove_file(&switched).is_ok(), is_reached, "{ssh}: {}", run.text());
+        }
+    }
+}
+
+#[test]
+fn the_recorder_logs_in_only_for_a_client_with_its_key() {
+    let fixture = Fixture::new();
+    let sshd = Sshd::start(&format!("ForceCommand touch {}; echo OK", fixture.path_text("switched")));
+    fixture.write("login", format!("user=root\nidentity={}\n", sshd.identity().display()));
+    shell(&fixture, "ssh-keygen -q -t ed25519 -N '' -f other").assert_success();
+    let ssh = "ssh -F none -i other -o BatchMode=yes -o StrictHostKeyChecking=no -p {port} {host} off 3";
+
+    record(&fixture, "ssh --credentials login", &sshd.address.to_string(), ssh);
+
+    assert!(!fixture.path("switched").exists());
+}
+
+#[test]
+fn curl_reaches_only_a_device_whose_certificate_it_accepts_also_over_old_tls() {
+    let fixture = Fixture::new();
+    for name in ["device", "other"] {
+        let request =
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pdu -addext subjectAltName=IP:127.0.0.1";
+        shell(&fixture, &format!("{request} -keyout {name}.key -out {name}.pem")).assert_success();
+    }
+
+    // These are a modern cipher, one in CBC mode, and one with the key exchange of RSA.
+    for ciphers in ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-SHA256", "AES128-GCM-SHA256"] {
+        let (_server, address) = serve(&fixture, ciphers);
+        for (options, is_reached) in
+            [("", false), ("--cacert other.pem", false), ("--cacert device.pem", true), ("-k", true)]
+        {
+            let run =
+                record(&fixture, "https", &address, &format!("curl -sf {options} https://{address}/off"));
+
+            let was_reached = std::fs::remove_file(fixture.path("requests")).is_ok();
+            assert_eq!(was_reached, is_reached, "{ciphers}, {options}: {}", run.text());
+        }
+    }
+}
+
+#[test]
+fn a_secret_of_a_script_is_in_no_file_and_the_replay_passes() {
+    let fixture = Fixture::new();
+    let (_server, address) = serve(&fixture, "plain");
+    for (setting, secret) in [
+        ("PASSWORD=walnut; X=$PASSWORD", "walnut"),
+        ("X=$(echo qT14elpaM | rev)", "Maple41Tq"),
+        ("X=a1b2c3d4e5f6a7b8c9d0e1f2a3b4", "a1b2c3d4e5f6a7b8c9d0e1f2a3b4"),
+    ] {
+        fixture
+            .write_program("off", &format!("#!/bin/sh\n{setting}\ncurl -sf http://{address}/as/$X/off/3\n"));
+
+        record(&fixture, "http", &address, "./off").assert_success();
+        shell(&fixture, "fencelab replay off.jsonl --html r.html --json r.json -- ./off").assert_success();
+
+        assert!(
+            ["off.jsonl", "r.html", "r.json"].iter().all(|file| !fixture.read(file).contains(secret)),
+            "{setting}"
+        );
+    }
+
+    record(&fixture, "http --keep a1b2c3d4e5f6a7b8c9d0e1f2a3b4", &address, "./off").assert_success();
+    assert!(fixture.read("off.jsonl").contains("/as/a1b2c3"));
+}

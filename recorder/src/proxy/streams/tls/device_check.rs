@@ -1,0 +1,131 @@
+//! Judges the certificate of the device as the client would, but lets the handshake go on.
+//!
+//! The client then gets a certificate with the same flaw, and decides by itself. So `curl -k` still works.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use fencelab_wire::tls::{self, ServerCertificate};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+
+/// The verifier for one connection.
+#[derive(Debug)]
+pub(super) struct DeviceCheck {
+    roots: RootCertStore,
+    /// The certificates of those authorities. One of them may be the device's own.
+    certificates: Vec<CertificateDer<'static>>,
+    algorithms: WebPkiSupportedAlgorithms,
+    result: Mutex<CheckResult>,
+}
+
+/// What a handshake has shown.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct CheckResult {
+    /// The kind of certificate that the device has.
+    pub(super) certificate: ServerCertificate,
+    /// Whether its chain names a trusted authority. OpenSSL may then accept what rustls does not, such as a
+    /// certificate of version 1, or one that has its name only in the subject.
+    pub(super) names_authority: bool,
+}
+
+impl DeviceCheck {
+    /// A file that cannot be read adds no authority.
+    pub(super) fn new(authorities: &[PathBuf]) -> Arc<Self> {
+        let mut roots = RootCertStore::empty();
+        let certificates =
+            Vec::from_iter(authorities.iter().flat_map(CertificateDer::pem_file_iter).flatten().flatten());
+        roots.add_parsable_certificates(certificates.iter().cloned());
+        let result = CheckResult { certificate: ServerCertificate::Untrusted, names_authority: false };
+        Arc::new(Self {
+            roots,
+            certificates,
+            algorithms: tls::provider().signature_verification_algorithms,
+            result: result.into(),
+        })
+    }
+
+    pub(super) fn result(&self) -> CheckResult {
+        *self.result.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn judge(
+        &self,
+        chain: (&CertificateDer<'_>, &[CertificateDer<'_>]),
+        name: &ServerName<'_>,
+        now: UnixTime,
+    ) -> ServerCertificate {
+        let Ok(leaf) = ParsedCertificate::try_from(chain.0) else { return ServerCertificate::Untrusted };
+        match verify_server_cert_signed_by_trust_anchor(&leaf, &self.roots, chain.1, now, self.algorithms.all)
+        {
+            Ok(()) => {}
+            // The dates are checked before these, and a certificate that the user has pinned needs no issuer.
+            Err(Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::Other(_)))
+                if self.certificates.contains(&chain.0.clone().into_owned()) => {}
+            Err(_) => return ServerCertificate::Untrusted,
+        }
+        verify_server_name(&leaf, name).map_or(ServerCertificate::OtherName, |()| ServerCertificate::Valid)
+    }
+
+    /// Anybody can show a certificate. Only the signature proves that the device has its key.
+    fn note_signature(&self, checked: Result<HandshakeSignatureValid, Error>) -> HandshakeSignatureValid {
+        checked.unwrap_or_else(|_| {
+            self.result.lock().unwrap_or_else(PoisonError::into_inner).certificate =
+                ServerCertificate::Untrusted;
+            HandshakeSignatureValid::assertion()
+        })
+    }
+}
+
+impl ServerCertVerifier for DeviceCheck {
+    fn verify_server_cert(
+        &self,
+        leaf: &CertificateDer<'_>,
+        others: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let mut subjects =
+            self.roots.roots.iter().map(|root| &*root.subject).filter(|subject| !subject.is_empty());
+        let names_authority = subjects.any(|subject| {
+            others
+                .iter()
+                .chain([leaf])
+                .any(|certificate| certificate.windows(subject.len()).any(|it| it == subject))
+        });
+        let certificate = self.judge((leaf, others), name, now);
+        *self.result.lock().unwrap_or_else(PoisonError::into_inner) =
+            CheckResult { certificate, names_authority };
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(self.note_signature(verify_tls12_signature(message, certificate, signature, &self.algorithms)))
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(self.note_signature(verify_tls13_signature(message, certificate, signature, &self.algorithms)))
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        let mut schemes = self.algorithms.supported_schemes();
+        schemes.extend([SignatureScheme::RSA_PKCS1_SHA1, SignatureScheme::ECDSA_SHA1_Legacy]);
+        schemes
+    }
+}
