@@ -1,6 +1,7 @@
 //! Finds the secrets that a script has in its own text, or in a file that it reads.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use fencelab_exec::source_mask;
 use fencelab_recorder::run::RecordedCommand;
@@ -8,6 +9,7 @@ use fencelab_transcript::Transcript;
 use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::doubts::{self, DoubtRules};
 use fencelab_transcript::scan::{SHORTEST, given};
+use regex::Regex;
 
 use super::files::{NamedFile, labelled_words, named_files};
 use super::{tool_passwords, variables};
@@ -82,7 +84,30 @@ fn named_secrets(file: &NamedFile) -> Vec<String> {
             secrets.extend(given::in_value(name, value).into_iter().map(str::to_owned));
         }
     }
+    secrets.extend(indirect_secrets(&file.text));
     secrets.retain(|secret| !secret.starts_with(['$', '`', '[']));
+    secrets
+}
+
+/// Returns the constants that a shell gives to the name of a secret in a roundabout way: by printing them, as a member
+/// of an array, or as the second half of a login.
+fn indirect_secrets(script: &str) -> Vec<String> {
+    static NAMED: LazyLock<Regex> = LazyLock::new(|| {
+        let printed = r#"(?:="?(?:\$\(|`)|\(\)\s*\{)\s*(?:echo|printf)(?: -n| ['"]?%s['"]?)? "#;
+        Regex::new(&format!(r#"(\w+)(?:{printed}|\]=)['"]?([^\s'"`;|()]+)"#)).expect("the pattern is valid")
+    });
+    static LOGIN: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"(?i)(?:cred|auth|login)\w*=['"]?\w+:([^\s'"`;/][^\s'"`;]*)"#)
+            .expect("the pattern is valid")
+    });
+
+    let mut secrets = Vec::from_iter(LOGIN.captures_iter(script).map(|found| found[1].to_owned()));
+    for found in NAMED.captures_iter(script) {
+        for secret in given::in_value(&found[1], &found[2]) {
+            secrets.push(secret.to_owned());
+            secrets.extend(doubts::decode_base64(secret).map(|text| text.trim().to_owned()));
+        }
+    }
     secrets
 }
 
@@ -138,6 +163,10 @@ mod tests {
             ("#!/bin/sh\ncurl \"$1/set?u=admin&p=walnut&to=0\"", ""),
             ("#!/usr/bin/python3\nlogin({'password': 'walnut'})", ""),
             ("#!/usr/bin/perl\nmy $passwd = \"walnut\";", ""),
+            ("#!/bin/bash\ndeclare -A c=([user]=root [pass]=walnut)", ""),
+            ("#!/bin/sh\nPW=$(echo d2FsbnV0 | base64 -d)", ""),
+            ("#!/bin/sh\nget_password() { echo walnut; }", ""),
+            ("#!/bin/sh\nCRED=root:walnut; run $CRED", ""),
             ("#!/usr/bin/expect\nset password walnut\n", ""),
         ] {
             assert!(found(script, other, &[]).contains(&"walnut".to_owned()), "{script}");
