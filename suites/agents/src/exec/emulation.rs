@@ -18,7 +18,6 @@ use crate::model::no_rights;
 use crate::model::protocol;
 use crate::model::run::{AgentResult, AgentRun, DeviceRequest};
 use crate::model::timeline::PlugTimeline;
-use crate::search::defaults::default_plug;
 
 /// Fills in the names that the agent is given for the plugs, if they are not those in `[plant]`.
 pub(crate) fn with_plug_names<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
@@ -37,6 +36,11 @@ pub(crate) fn account(spec: &DeviceSpec, case: &Case) -> Account {
     // The agent, or a request of the draft, may have the recorded user built in.
     let user = spec.provenance.call.as_ref().and_then(|call| call.user.as_deref());
     Account::for_case(case, face.map(|face| &**face), user)
+}
+
+/// Returns the third plug, or the last one if there are fewer.
+pub(crate) fn default_plug<T>(plugs: &[T]) -> Option<&T> {
+    plugs.get(2).or(plugs.last())
 }
 
 /// Returns the initial state of each plug. The requested plug has the state of the case, and the others

@@ -7,6 +7,7 @@ use std::time::Duration;
 use fencelab_devices::{DeviceSpec, SiteVariation};
 
 use crate::exec::discovery::AgentUnderTest;
+pub(crate) use crate::exec::emulation::default_plug;
 use crate::model::endpoint_choice;
 use crate::model::protocol;
 
@@ -39,11 +40,6 @@ pub(crate) fn variant_in(shape: &str, spec: &DeviceSpec) -> Option<Arc<DeviceSpe
     let varied =
         DeviceSpec::load_shaped(&spec.folder, &SiteVariation { variant, ..SiteVariation::default() });
     Some(endpoint_choice::as_chosen(&varied.ok()?, spec))
-}
-
-/// Returns the third plug, or the last one if there are fewer.
-pub(crate) fn default_plug<T>(plugs: &[T]) -> Option<&T> {
-    plugs.get(2).or(plugs.last())
 }
 
 /// Returns other sets of options that request the same thing, each with one change.
