@@ -22,7 +22,7 @@ pub use exec::agent_runner::{AgentJob, AgentRunner};
 pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use exec::stop::StopHandle;
 pub use exec::tested_command::{HealthyRun, TestedCommand};
-pub use fencelab_exec::isolation::advice as network_advice;
+pub use fencelab_exec::sandbox::agents::advice as network_advice;
 pub use model::agent::{Agent, AgentChoice};
 pub use model::basis::ConditionSource;
 pub use model::call_detail::{CallDetail, CallDetails};
@@ -49,7 +49,7 @@ pub use model::source_report::{
     UnreachedLine,
 };
 pub use model::subject_kind::SubjectKind;
-pub use model::suite::{Suite, UnknownSuite};
+pub use model::suite::{RECORDING, Suite, UnknownSuite};
 pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
 pub use report::{

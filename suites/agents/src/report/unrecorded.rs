@@ -41,15 +41,21 @@ impl Report {
 /// Adds the missing recordings to a report whose cells have no verdicts yet.
 pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
-        let hosts = command.other_hosts();
-        if !hosts.is_empty() {
+        let blocked = command.blocked_under_faults();
+        if let Some(hosts) = blocked.host_list() {
             let message = format!(
-                "under some faults, the command also tried to reach {}, which the sandbox refused. fencelab did not \
-                 test what the command does when that host answers. Split the command by device, and test each part separately",
-                hosts.join(", ")
+                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. If that is a \
+                 second device, test each device separately. If it is a service such as a vault, add --host-network"
             );
-            report
-                .add_trouble(UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.join(" ")));
+            report.add_trouble(
+                UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),
+            );
+        }
+        for problem in blocked.describe_paths() {
+            report.add_trouble(UntestedPart::new(
+                UntestedReason::Other,
+                format!("under some faults, {problem}"),
+            ));
         }
     }
     for coverage in &mut report.coverage {
@@ -243,7 +249,7 @@ fn advice_for_new(spec: &DeviceSpec, case: &UnjudgedCase) -> Option<&'static str
         return None;
     }
 
-    // It tries a missing plug and a wrong login only with `status`.
+    // It tries a wrong login only with `status`.
     let mut actions = spec.provenance.draft.as_ref()?.actions.iter();
     let has_status = actions.any(|(action, _)| action == Action::Status.name());
     Some(match case.invention {
@@ -251,12 +257,10 @@ fn advice_for_new(spec: &DeviceSpec, case: &UnjudgedCase) -> Option<&'static str
             "If the request cannot switch a plug that is in use, record it: repeat `fencelab new` with --force"
         }
         Invention::UnknownPlug => "If the device has this plug, add it to the plugs in device.toml",
-        Invention::MissingPlug if has_status => {
-            "To record that answer, repeat `fencelab new` with --force and --missing-plug"
-        }
         Invention::RefusedLogin if has_status => {
             "To record that answer, repeat `fencelab new` with --wrong-login"
         }
+        // Recording again would switch the hardware, for a plug that only the search has asked for.
         Invention::MissingPlug | Invention::RefusedLogin => "Describe that answer in device.toml",
         _ => return None,
     })
