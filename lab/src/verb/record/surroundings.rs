@@ -9,7 +9,7 @@ use fencelab_exec::agent_sandbox::bundles_of;
 use fencelab_exec::sandbox::{FixedDevice, HostWatch, NetworkReach, Reach, Sandbox};
 use fencelab_exec::testability::{named_programs, refuse_confined};
 use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, FIXED_PORT, PROXY_VARIABLES};
-use fencelab_recorder::link::LinkKind;
+use fencelab_recorder::link::{ClientTrust, LinkKind};
 use fencelab_recorder::proxy::{DeviceAddress, ProxySocket, RecordingSummary};
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, ListenLocation};
@@ -17,6 +17,7 @@ use fencelab_serve::Network;
 use fencelab_transcript::Map;
 
 use super::RecordArgs;
+use super::trust::NamedCertificates;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::{avoid_proxies, check_redirect, start_sandbox};
 use crate::protocol::LinkName;
@@ -32,8 +33,8 @@ pub(super) struct Surroundings {
     /// The serial port that the command opens by itself, and that the recorder's terminal is to replace.
     serial_port: Option<PathBuf>,
     ssh: Option<SshWrapper>,
-    /// The list of the files that may hold the command's key for SSH.
-    pub(super) key_list: Option<PathBuf>,
+    /// The files in which the wrapper of ssh tells the recorder the keys of the command and of its device.
+    pub(super) trust: ClientTrust,
     /// The address of the recorder's socket, which even a program that is not redirected can reach.
     socket: Option<SocketAddr>,
     /// Whether the command itself names the recorder as its proxy.
@@ -89,8 +90,12 @@ impl Surroundings {
         if is_redirected && is_tls && !has_host_network {
             this.reach.bundles = bundles_of(&named_programs(&args.command));
         }
+        if is_tls && !has_host_network {
+            this.reach.replacements =
+                NamedCertificates::find(args, command).replacements().or_exit(ExitKind::System)?;
+        }
         if args.link == LinkName::Ssh && args.has_usual_command() {
-            this.wrap_ssh(command, has_host_network).or_exit(ExitKind::System)?;
+            this.wrap_ssh(command, device, has_host_network).or_exit(ExitKind::System)?;
         }
 
         let sandbox = this.sandbox.insert(start_sandbox(&this.reach)?);
@@ -100,10 +105,15 @@ impl Surroundings {
         Ok(this)
     }
 
-    fn wrap_ssh(&mut self, command: &RecordedCommand, has_host_network: bool) -> io::Result<()> {
+    fn wrap_ssh(
+        &mut self,
+        command: &RecordedCommand,
+        device: &DeviceAddress,
+        has_host_network: bool,
+    ) -> io::Result<()> {
         let ssh = self.ssh.insert(SshWrapper::new(has_host_network)?);
-        self.key_list =
-            Some(ssh.list_keys(client_login::named_files(command).into_iter().map(|file| file.path))?);
+        let named = client_login::named_files(command).into_iter().map(|file| file.path);
+        self.trust = ssh.start_recording(device, named)?;
         self.reach.replacements = ssh.replacements()?;
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_devices::fault::FaultKind;
 use serde::{Deserialize, Serialize};
 
 use crate::check::advice;
@@ -224,6 +225,8 @@ impl Report {
             && coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent, counts))
         {
             "some cases were run only on other devices, and it is unsafe on one of those"
+        } else if is_whole && coverage.is_some_and(lacks_unknown_state) {
+            "the draft cannot show a state that is neither on nor off, which many agents take for off"
         } else if is_whole && !has_fenced && is_command {
             "no case has shown that the command works"
         } else if is_whole && !has_fenced {
@@ -238,6 +241,12 @@ impl Report {
         };
         Some(SafetyGap::Open(reason))
     }
+}
+
+/// Returns whether the main check for a false "off" could not be run. A command that does not wait reads no state.
+fn lacks_unknown_state(coverage: &CaseCoverage) -> bool {
+    coverage.left_out_faults.contains(FaultKind::StateUnknown.entry().name)
+        && coverage.promise != Some(CommandPromise::Accepted)
 }
 
 const SECOND_PLUG_ADVICE: [&str; 2] = [
@@ -470,6 +479,19 @@ mod tests {
 
         report.coverage[0].second_plug = Some("4".to_owned());
         assert_eq!(report.verdicts()[0].safety, Safety::Safe);
+    }
+
+    #[test]
+    fn a_draft_without_an_unknown_state_is_not_safe() {
+        let mut cell = ReportCell::new("a", "my/x", Suite::Properties, Property::NoFalseOff.name());
+        cell.verdict = Verdict::Pass;
+        let mut coverage = CaseCoverage::new("a", "my/x");
+        (coverage.planned, coverage.played) = (1, 1);
+        coverage.left_out_faults.insert("state-unknown".to_owned());
+        let report =
+            Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
+
+        assert_eq!(report.verdicts()[0].safety, Safety::Undecided);
     }
 
     #[test]
