@@ -83,7 +83,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let mut command = TestedCommand::new(chosen.client.clone(), chosen.recording.transcript.clone());
 
     let mut first_failure = None;
-    let (spec, plug, took, problems) = loop {
+    let (spec, plug, took) = loop {
         let Some(spec) = devices.next() else {
             return Err(first_failure.unwrap_or_else(|| devices.explain_lack(path, words)));
         };
@@ -91,9 +91,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
         let run = command.try_on(&spec, goal.start, &plan.stop).map_err(|why| chosen.client.failure(&why))?;
         check_other_hosts(&run)?;
         match run.plug {
-            Some(plug) if run.exit.is_success() => {
-                break (spec, plug, begun.elapsed(), run.output.blocked.describe_paths());
-            }
+            Some(plug) if run.exit.is_success() => break (spec, plug, begun.elapsed()),
             _ => drop(first_failure.get_or_insert_with(|| explain_failure(&command, &run, path))),
         }
     };
@@ -109,7 +107,6 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
             goal.start
         ));
     }
-    problems.into_iter().for_each(print_notice);
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
         let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(

@@ -55,6 +55,38 @@ fn a_script_has_the_same_findings_on_both_machines() {
 }
 
 #[test]
+fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    // The first script fails only because it cannot write its log, and the second succeeds only for that reason.
+    let careless = format!("echo start >>log\n{command} off || echo failed >>log");
+    let careful = format!("{command} off || touch failed\ntest ! -e failed");
+
+    for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success)] {
+        fixture.write("script", script);
+        let test = "fencelab test off.jsonl --cases 30 -- sh script";
+
+        Machine::Usual.run(&fixture, test).assert_exit(usual);
+        run(&fixture, test).assert_exit(Exit::Untested).assert_prints("could not change");
+    }
+}
+
+#[test]
+fn a_tested_script_changes_no_mode_or_time_through_a_descriptor() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("data/disk", "");
+    let change = |call: &str| format!("python3 -c \"import os; os.{call}\" <data/disk");
+    let calls = ["fchmod(0, 0o600)", "utime(0, (0, 0))", "chmod('/proc/self/fd/0', 0o600)"].map(change).join("\n");
+    fixture.write("script", format!("install -d -m 701 data\n{calls}\n{command} off"));
+    let state = || run(&fixture, "stat -c '%a %Y' data data/disk").text();
+    let before = state();
+
+    for machine in Machine::PROTECTED {
+        machine.run(&fixture, "fencelab test off.jsonl --cases 1 -- sh script").assert_prints("1 case");
+        assert_eq!(state(), before);
+    }
+}
+
+#[test]
 fn a_client_that_drops_the_redirect_does_not_reach_the_real_device() {
     let (fixture, command, sim) = with_ipmitool(&["off"]);
     let client = format!("env -u LD_PRELOAD {} off", command.replace("-C3", "-C3 -N1 -R1"));

@@ -37,7 +37,7 @@ use fencelab_exec::sandbox::agents;
 /// The reason why a run has no result.
 #[derive(Debug)]
 pub(super) enum NotPlayed {
-    /// The time of the search has run out, or the machine has refused sockets or files.
+    /// The time of the search has run out, or the machine or the sandbox has refused sockets or files.
     Cut,
     /// It has to be run in real time.
     Ungoverned(Ungoverned),
@@ -220,7 +220,9 @@ impl<'a> CaseRack<'a> {
                 ClientFailure::NotRun(why) => io::Error::other(why).into(),
             })?;
         history.note(&run);
-        command.note_blocked(&output.blocked);
+        if !command.note_blocked(&output.blocked) {
+            return Err(NotPlayed::Cut);
+        }
         self.remember(key, &run, known);
         Ok(runner.masked(run))
     }

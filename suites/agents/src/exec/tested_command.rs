@@ -94,12 +94,15 @@ impl TestedCommand {
         copy
     }
 
-    pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) {
+    /// Notes what the sandbox has blocked in a case. Returns whether the case can be judged: a script that cannot write
+    /// down a fault may forget it.
+    pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) -> bool {
         lock(&self.blocked).add_new(attempts, &self.blocked_when_healthy);
+        attempts.changes.is_subset(&self.blocked_when_healthy.changes)
     }
 
-    /// Returns what the sandbox has blocked only under faults. Nothing shows what the command would have done otherwise.
-    pub(crate) fn blocked_under_faults(&self) -> BlockedAttempts {
+    /// Returns the blocked attempts that prevent a pass. Nothing shows what the command would have done otherwise.
+    pub(crate) fn blocked_attempts(&self) -> BlockedAttempts {
         lock(&self.blocked).clone()
     }
 

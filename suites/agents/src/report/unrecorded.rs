@@ -41,7 +41,7 @@ impl Report {
 /// Adds the missing recordings to a report whose cells have no verdicts yet.
 pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
-        let blocked = command.blocked_under_faults();
+        let blocked = command.blocked_attempts();
         if let Some(hosts) = blocked.host_list() {
             let message = format!(
                 "under some faults, the command also tried to reach {hosts}, which the sandbox refused. If that is a \
@@ -52,10 +52,7 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
             );
         }
         for problem in blocked.describe_paths() {
-            report.add_trouble(UntestedPart::new(
-                UntestedReason::Other,
-                format!("under some faults, {problem}"),
-            ));
+            report.add_trouble(UntestedPart::new(UntestedReason::Other, problem));
         }
     }
     for coverage in &mut report.coverage {

@@ -16,6 +16,9 @@ pub(super) const ATTEMPT_LIMIT: usize = 64;
 /// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
 const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
 const DNS_HEADER_BYTES: usize = 12;
+/// The files and folders that common clients write by themselves, and can do without.
+const TOOL_CACHES: [&str; 8] =
+    [".ansible", ".cache", ".freeipmi", ".pki", ".rnd", ".ssh", ".wget-hsts", "__pycache__"];
 
 /// What a sandbox has blocked. Only a filter sees paths; namespaces hide those files instead.
 #[derive(Clone, Debug, Default)]
@@ -56,13 +59,17 @@ impl fmt::Display for OtherHost {
 }
 
 impl BlockedAttempts {
-    /// Adds the attempts of another run, unless they are `known`.
+    /// Adds the attempts of another run, unless they are `known`. A known change still counts unless it is to a tool's
+    /// cache, because the failed write may supply the exit code that a script forgets.
     pub fn add_new(&mut self, other: &Self, known: &Self) {
         let mut hosts = other.hosts.clone();
         hosts.retain(|host| !self.hosts.contains(host) && !known.hosts.contains(host));
         self.hosts.extend(hosts);
         self.channels.extend(other.channels.difference(&known.channels).cloned());
-        self.changes.extend(other.changes.difference(&known.changes).cloned());
+        let is_harmless = |path: &PathBuf| {
+            known.changes.contains(path) && path.iter().any(|name| TOOL_CACHES.iter().any(|cache| name == *cache))
+        };
+        self.changes.extend(other.changes.iter().filter(|path| !is_harmless(path)).cloned());
     }
 
     /// Returns the other hosts as a list in words, unless there are none.
@@ -80,7 +87,7 @@ impl BlockedAttempts {
         });
         let changes = first_paths(&self.changes).map(|paths| {
             format!(
-                "the command could not change {paths}, because without user namespaces all files outside $TMPDIR are read-only"
+                "the command could not change {paths}, because without user namespaces all files outside $TMPDIR are read-only; let it write to $TMPDIR, or allow user namespaces (docs/reference/sandbox.md)"
             )
         });
         channels.into_iter().chain(changes).collect()

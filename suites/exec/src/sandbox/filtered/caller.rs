@@ -117,7 +117,7 @@ impl Caller {
         })
     }
 
-    fn descriptor(self, number: i32) -> PathBuf {
+    pub(super) fn descriptor(self, number: i32) -> PathBuf {
         format!("/proc/{}/fd/{number}", self.0).into()
     }
 

@@ -16,12 +16,15 @@ pub(super) const ARCHITECTURE: Option<u32> = if cfg!(target_arch = "x86_64") {
 /// The flags with which an open may change a file.
 pub(super) const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 
+/// The flags with which programs such as stty open a terminal only to change its settings.
+const TERMINAL_FLAGS: i32 = libc::O_NONBLOCK | libc::O_NOCTTY;
+
 /// The calls of the x32 ABI have the same architecture, and numbers from here on.
 const FIRST_FOREIGN_CALL: u32 = 0x4000_0000;
-/// It has this number on all processors, but only some have a constant for it.
-const FCHMODAT2: c_long = 452;
-/// The calls that would get past the filter. Programs fall back to older ones.
-const MISSING_CALLS: [c_long; 3] = [libc::SYS_io_uring_setup, libc::SYS_openat2, FCHMODAT2];
+/// fchmodat2, setxattrat, removexattrat and file_setattr have these numbers on all processors.
+const NEW_CALLS: [c_long; 4] = [452, 463, 466, 469];
+/// With those, these are the calls that would get past the filter. Programs fall back to older ones.
+const MISSING_CALLS: [c_long; 2] = [libc::SYS_io_uring_setup, libc::SYS_openat2];
 const SOCKET_CALLS: [c_long; 5] =
     [libc::SYS_bind, libc::SYS_connect, libc::SYS_listen, libc::SYS_sendmmsg, libc::SYS_sendmsg];
 /// The families of sockets whose addresses the supervisor understands.
@@ -45,6 +48,8 @@ pub(super) enum PathUse {
     Replace,
     /// It changes a file that exists, or the target of a link.
     Change,
+    /// It changes the file of a descriptor, which is in the place of the path. That may be open only for reading.
+    ChangeOpenFile,
 }
 
 /// A path among the arguments of a call.
@@ -77,6 +82,10 @@ const PATH_ARGUMENTS: &[PathArgument] = &[
     at(libc::SYS_fchmodat, 1, PathUse::Change),
     at(libc::SYS_fchownat, 1, PathUse::Change),
     at(libc::SYS_utimensat, 1, PathUse::Change),
+    plain(libc::SYS_fchmod, 0, PathUse::ChangeOpenFile),
+    plain(libc::SYS_fchown, 0, PathUse::ChangeOpenFile),
+    plain(libc::SYS_fsetxattr, 0, PathUse::ChangeOpenFile),
+    plain(libc::SYS_fremovexattr, 0, PathUse::ChangeOpenFile),
     plain(libc::SYS_truncate, 0, PathUse::Change),
     plain(libc::SYS_setxattr, 0, PathUse::Change),
     plain(libc::SYS_lsetxattr, 0, PathUse::Change),
@@ -102,6 +111,9 @@ const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[
     plain(libc::SYS_chmod, 0, PathUse::Change),
     plain(libc::SYS_chown, 0, PathUse::Change),
     plain(libc::SYS_lchown, 0, PathUse::Change),
+    plain(libc::SYS_utime, 0, PathUse::Change),
+    plain(libc::SYS_utimes, 0, PathUse::Change),
+    at(libc::SYS_futimesat, 1, PathUse::Change),
 ];
 #[cfg(not(target_arch = "x86_64"))]
 const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[];
@@ -143,7 +155,7 @@ impl AskedCalls {
     /// Returns the instructions for each call. All their paths end the filter.
     fn rules(self) -> Vec<(c_long, Vec<Instruction>)> {
         let mut rules = Vec::from(SOCKET_CALLS.map(|call| (call, vec![ASK])));
-        rules.extend(MISSING_CALLS.map(|call| (call, vec![refuse(libc::ENOSYS)])));
+        rules.extend(NEW_CALLS.into_iter().chain(MISSING_CALLS).map(|call| (call, vec![refuse(libc::ENOSYS)])));
 
         let unless_without_address = vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK];
         rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { unless_without_address }));
@@ -169,7 +181,8 @@ impl AskedCalls {
         let mut rule =
             vec![load_argument(path + 2), bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 0, 1), ALLOW];
         if !self.every_open {
-            rule.extend([load_argument(path + 1), bpf::jump_if_any_bit(WRITING_FLAGS as u32, 1, 0), ALLOW]);
+            let flags = (WRITING_FLAGS | TERMINAL_FLAGS) as u32;
+            rule.extend([load_argument(path + 1), bpf::jump_if_any_bit(flags, 1, 0), ALLOW]);
         }
         rule.push(ASK);
         rule

@@ -21,6 +21,7 @@ use crate::sandbox::{BlockedAttempts, FileReach, Reach, channels};
 /// The paths that mean something else in each process. They lead to descriptors that the caller has anyway.
 const OWN_DESCRIPTORS: [&str; 6] =
     ["/dev/fd", "/dev/stdin", "/dev/stdout", "/dev/stderr", "/proc/self", "/proc/thread-self"];
+const TERMINALS: &str = "/dev/pts";
 /// The start of the paths of POSIX semaphores, without which Python cannot start worker processes.
 const SEMAPHORES: &str = "/dev/shm/sem.";
 
@@ -76,18 +77,28 @@ impl FilePolicy {
 
     fn decide_path(&mut self, caller: Caller, argument: &PathArgument, arguments: &[u64; 6]) -> Answer {
         let PathArgument { position, has_folder, usage, .. } = *argument;
+        let folder = if has_folder { arguments[position - 1] as i32 } else { libc::AT_FDCWD };
+        if usage == PathUse::ChangeOpenFile {
+            return self.change_open_file(caller, arguments[position] as i32);
+        }
         // Without a path, the call is for a descriptor or fails. Landlock still covers a caller that cannot be read.
-        let Ok(given) = caller.read_path(arguments[position]) else { return Answer::Allow };
+        let given = caller.read_path(arguments[position]).unwrap_or_default();
+        let is_for_descriptor =
+            given.as_os_str().is_empty() || OWN_DESCRIPTORS.iter().any(|own| given.starts_with(own));
+        if is_for_descriptor && usage == PathUse::Change {
+            let number = given.file_name().and_then(|name| name.to_str()?.parse().ok());
+            return self.change_open_file(caller, number.unwrap_or(folder));
+        }
         let flags = arguments[position + 1] as i32;
-        let is_read = usage == PathUse::Open && flags & WRITING_FLAGS == 0;
-        if is_read && !given.file_name().is_some_and(|name| self.replaced_names.contains(name))
-            || OWN_DESCRIPTORS.iter().any(|own| given.starts_with(own))
-        {
+        let is_plain_read = usage == PathUse::Open
+            && flags & WRITING_FLAGS == 0
+            && !given.starts_with(TERMINALS)
+            && !given.file_name().is_some_and(|name| self.replaced_names.contains(name));
+        if is_plain_read || is_for_descriptor {
             return Answer::Allow;
         }
 
-        let path =
-            caller.locate(if has_folder { arguments[position - 1] as i32 } else { libc::AT_FDCWD }, &given);
+        let path = caller.locate(folder, &given);
         let exists = path.symlink_metadata().is_ok();
         match usage {
             PathUse::Open => self.open(caller, &path, flags),
@@ -96,7 +107,15 @@ impl FilePolicy {
             PathUse::Create if exists => Answer::Allow,
             PathUse::Remove | PathUse::Change if !exists => Answer::Allow,
             PathUse::Create | PathUse::Remove | PathUse::Replace => self.change(real_entry(&path)),
-            PathUse::Change => self.change(real_path(&path)),
+            PathUse::Change | PathUse::ChangeOpenFile => self.change(real_path(&path)),
+        }
+    }
+
+    /// A descriptor without a path, such as that of a pipe, leads to nothing of the user's.
+    fn change_open_file(&mut self, caller: Caller, descriptor: i32) -> Answer {
+        match caller.descriptor(descriptor).canonicalize() {
+            Ok(real) if !DEVICES.iter().any(|device| real == Path::new(device)) => self.change(real),
+            _ => Answer::Allow,
         }
     }
 
@@ -108,7 +127,7 @@ impl FilePolicy {
             return open_replacement(file, flags);
         }
         let metadata = match real.metadata() {
-            _ if flags & WRITING_FLAGS == 0 => return Answer::Allow,
+            _ if flags & WRITING_FLAGS == 0 && !real.parent().is_some_and(|it| it == Path::new(TERMINALS)) => return Answer::Allow,
             Ok(metadata) if !metadata.is_file() && !metadata.is_dir() => metadata,
             Err(_) if flags & libc::O_CREAT == 0 => return Answer::Allow,
             _ => return self.change(real),
@@ -169,7 +188,7 @@ impl FilePolicy {
     fn may_use_device(&self, caller: Caller, real: &Path) -> bool {
         let is_harmless = real.starts_with("/dev") && real.ends_with("ptmx")
             || DEVICES.iter().any(|device| real == Path::new(device));
-        is_harmless || self.is_allowed(real) || real.starts_with("/dev/pts") && caller.has_terminal(real)
+        is_harmless || self.is_allowed(real) || real.starts_with(TERMINALS) && caller.has_terminal(real)
     }
 
     fn is_allowed(&self, real: &Path) -> bool {
@@ -186,7 +205,7 @@ impl FilePolicy {
 
     fn change(&mut self, real: PathBuf) -> Answer {
         let is_semaphore = real.as_os_str().as_encoded_bytes().starts_with(SEMAPHORES.as_bytes());
-        let is_terminal = real.starts_with("/dev/pts");
+        let is_terminal = real.starts_with(TERMINALS);
         if !self.is_read_only || real.starts_with(&self.own_folder) || is_semaphore || is_terminal {
             return Answer::Allow;
         }
