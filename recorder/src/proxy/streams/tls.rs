@@ -268,8 +268,8 @@ mod tests {
         let trusted = [authority.path().to_owned()];
         for (shown, authorities, expected) in [
             (ServerCertificate::Valid, &trusted[..], ServerCertificate::Valid),
-            (ServerCertificate::Valid, &[], ServerCertificate::Untrusted),
-            (ServerCertificate::Untrusted, &trusted, ServerCertificate::Untrusted),
+            (ServerCertificate::Valid, &trusted[..0], ServerCertificate::Untrusted),
+            (ServerCertificate::Untrusted, &trusted[..], ServerCertificate::Untrusted),
         ] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address: DeviceAddress = listener.local_addr().unwrap().into();
@@ -289,7 +289,7 @@ mod tests {
         let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
         let names = ["localhost".to_owned()];
-        let address = listener.local_addr().unwrap().into();
+        let address = DeviceAddress::from(listener.local_addr().unwrap());
         let far = accept(accepted, &names, ServerCertificate::Valid, false);
         let (near, far) = tokio::join!(connect(socket, &address, None, &[]), far);
         let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {

@@ -83,7 +83,7 @@ mod tests {
             ("pdu type damaged!", HostVerdict::Refuse),
             ("@cert-authority * type b2xk", HostVerdict::Refuse),
             ("pdu type bmV3\n@revoked * type bmV3", HostVerdict::Refuse),
-            (&lenient, HostVerdict::WithholdPasswords),
+            (lenient.as_str(), HostVerdict::WithholdPasswords),
         ] {
             assert_eq!(KnownHostKeys::parse(text).judge(b"new"), verdict, "{text}");
         }
