@@ -34,7 +34,11 @@ pub(super) fn render(
     // The first reports of some kinds have no conclusion, so it is derived again where that is possible.
     let (details, derived) = match head.kind {
         ReportKind::Test => return saved::report(path, verbose, pen),
-        ReportKind::Drill => with_conclusion(&drill::read(path)?, pen),
+        // The answer that an earlier format has stored lacks the verdict, and the report has all that it takes.
+        ReportKind::Drill => {
+            let report = drill::read(path)?;
+            return Ok(report.conclusion().after(&report.details(pen), terminal::width(), pen));
+        }
         ReportKind::Ocf => with_conclusion(&read::<OcfResult>(path)?, pen),
         ReportKind::Replay => replay(path, pen)?,
         ReportKind::BenchAgent => {
