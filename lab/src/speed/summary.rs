@@ -13,11 +13,38 @@ const PACEMAKER_TIMEOUT_S: f64 = 60.0;
 
 /// Answers what was asked: the comparison and the room, or else the longest time. The gravest answer is the headline.
 pub(crate) fn conclusion(timings: &TimingFile, was_stopped: bool) -> Conclusion {
+    conclude(timings, was_stopped, None)
+}
+
+/// Does the same for `bench agent`, where no replay judges the actions themselves.
+pub(crate) fn bench_conclusion(timings: &TimingFile, was_stopped: bool) -> Conclusion {
+    conclude(timings, was_stopped, false_successes(timings).or_else(|| unmeasured_rows(timings)))
+}
+
+/// A comparison judges only the change, so there a false success of both versions is accepted.
+fn false_successes(timings: &TimingFile) -> Option<(Answer, String)> {
+    let count = timings.rows.iter().filter(|row| row.series.has_lied()).count();
+    let all = counted(timings.rows.len(), "action");
+    (count > 0 && timings.verdict.is_none()).then(|| {
+        (Answer::Failed, format!("Speed: UNSAFE in {count} of {all}. The agent reports success while the plug is on."))
+    })
+}
+
+fn unmeasured_rows(timings: &TimingFile) -> Option<(Answer, String)> {
+    let is_open = |row: &&BenchRow| !row.series.is_complete() && row.verdict() != Some(SpeedVerdict::Worse);
+    let (count, all) = (timings.rows.iter().filter(is_open).count(), timings.rows.len());
+    (1..all).contains(&count).then(|| {
+        (Answer::Undecided, format!("Speed: UNDECIDED. {count} of {all} actions could not be measured."))
+    })
+}
+
+fn conclude(timings: &TimingFile, was_stopped: bool, failures: Option<(Answer, String)>) -> Conclusion {
     let mut parts =
         Vec::from_iter([comparison(timings), least_room(timings), open_room(timings)].into_iter().flatten());
     if parts.is_empty() || !timings.rows.iter().any(|row| row.series.is_complete()) {
         parts.push(longest_time(timings));
     }
+    parts.extend(failures);
     if was_stopped {
         parts.push((Answer::Undecided, "Speed: UNDECIDED. The measurement was interrupted.".to_owned()));
     }
@@ -225,6 +252,26 @@ mod tests {
             "the action takes 74.7 s, but Pacemaker gives up after 60 s by default"
         );
         assert_eq!(notes_after(59.0), []);
+    }
+
+    #[test]
+    fn a_bench_fails_for_a_false_success_and_is_undecided_for_an_unmeasured_action() {
+        let row = |honest| {
+            let laps = vec![RunTiming { honest: Some(honest), ..RunTiming::default() }];
+            BenchRow { series: RunSeries { laps, ..RunSeries::default() }, ..BenchRow::default() }
+        };
+        let failure = Some("exit 1".to_owned());
+        let unmeasured = BenchRow { series: RunSeries { failure, ..RunSeries::default() }, ..BenchRow::default() };
+        let answer = |other| {
+            let mut timings: TimingFile = serde_json::from_str(r#"{"format":"","action":"off","rows":[]}"#).unwrap();
+            timings.rows = vec![row(true), other];
+            bench_conclusion(&timings, false).answer
+        };
+
+        assert_eq!(
+            [row(true), row(false), unmeasured].map(answer),
+            [Answer::Passed, Answer::Failed, Answer::Undecided]
+        );
     }
 
     #[test]

@@ -37,7 +37,8 @@ impl Machine {
             Self::WithoutNamespaces => WITHOUT_NAMESPACES.to_owned(),
             Self::Unprotected => format!("{WITHOUT_NAMESPACES} {WITHOUT_LANDLOCK}"),
         };
-        fixture.write_program(".machine/fencelab", &format!("#!/bin/sh\nexec {wrapper} '{FENCELAB}' \"$@\"\n"));
+        fixture
+            .write_program(".machine/fencelab", &format!("#!/bin/sh\nexec {wrapper} '{FENCELAB}' \"$@\"\n"));
         println!("on the machine {self:?}: {line}");
         fixture.run_command(&mut fixture.shell(&format!(r#"PATH="$PWD/.machine:$PATH:/usr/sbin"; {line}"#)))
     }

@@ -154,7 +154,8 @@ fn without_namespaces_an_agent_is_not_tested() {
         let output = machine.test(without_namespaces(), device);
         let text = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            text.contains("not tested: the agent needs a sandbox") && text.contains("To allow user namespaces"),
+            text.contains("not tested: the agent needs a sandbox")
+                && text.contains("To allow user namespaces"),
             "{text}"
         );
         assert_eq!(output.code, Some(UNTESTED), "{text}");
@@ -173,7 +174,8 @@ fn a_confined_agent_is_refused_where_it_can_have_no_sandbox() {
     let address = machine.server.local_addr().unwrap().to_string();
     let record = ["record", "--link", "http", "--device", &address, "--host-network"];
     for verb in [&record[..], &["replay", "none.jsonl"]] {
-        let output = run(fencelab().args(verb).args(["--", "sh", "-c", &script]).current_dir(&machine.folder));
+        let output =
+            run(fencelab().args(verb).args(["--", "sh", "-c", &script]).current_dir(&machine.folder));
         assert!(output.code == Some(4) && output.stderr.contains("only in a sandbox"), "{}", output.text());
     }
 }

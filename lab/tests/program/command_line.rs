@@ -42,7 +42,11 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (4, &["emulate", "hpe/ilo4", "--control", "0.0.0.0:0"], "--expose"),
         (4, &["record", "--link", "ipmi", "--device", "127.0.0.1:9", "-o", "Cargo.toml"], "--force"),
         (4, &["bench", "node", "--listen", "0.0.0.0:0"], "--expose"),
-        (4, &["emulate", "hpe/ilo4", "--listen", "0.0.0.0", "--expose", "--power", "system=run:true"], "FENCELAB_PASSWORD"),
+        (
+            4,
+            &["emulate", "hpe/ilo4", "--listen", "0.0.0.0", "--expose", "--power", "system=run:true"],
+            "FENCELAB_PASSWORD",
+        ),
         (5, &["emulate", "hpe/ilo4", "--listen", "192.0.2.1", "--expose"], "192.0.2.1"),
     ] {
         let (exit, text) = refused(words);

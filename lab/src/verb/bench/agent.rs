@@ -145,7 +145,7 @@ impl VerbResult for AgentTimings {
     }
 
     fn conclusion(&self) -> Conclusion {
-        summary::conclusion(&self.timings, self.was_stopped)
+        summary::bench_conclusion(&self.timings, self.was_stopped)
     }
 
     fn details(&self, _: TermPainter) -> String {

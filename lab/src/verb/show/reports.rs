@@ -43,7 +43,7 @@ pub(super) fn render(
         ReportKind::Replay => replay(path, pen)?,
         ReportKind::BenchAgent => {
             let timings = TimingFile::read(path)?;
-            (table::for_terminal(&timings), Some(summary::conclusion(&timings, false)))
+            (table::for_terminal(&timings), Some(summary::bench_conclusion(&timings, false)))
         }
         // The baseline is not in the file, so of a comparison only the conclusion can be shown.
         ReportKind::BenchFabric => {

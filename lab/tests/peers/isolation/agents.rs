@@ -164,7 +164,9 @@ fn a_password_script_keeps_the_network_and_a_recorded_command_gets_it_on_request
     let record = format!("record --link http --device 127.0.0.1:{} -o x.jsonl", site.port);
     site.fixture.run(&format!("{record} -- ./pw {{port}}")).assert_prints("--host-network");
     assert!(!site.has_heard());
-    site.fixture.run(&format!("{record} --force --host-network -- ./pw {{port}}")).assert_prints("fencelab\n");
+    site.fixture
+        .run(&format!("{record} --force --host-network -- ./pw {{port}}"))
+        .assert_prints("fencelab\n");
     assert!(site.has_heard());
 }
 

@@ -139,7 +139,9 @@ fn a_socket_can_be_allowed_and_a_failed_command_is_told_how() {
 
     for machine in Machine::PROTECTED {
         let run = |line: &str| machine.run(&fixture, line);
-        run("fencelab replay off.jsonl -- sh script").assert_exit(Exit::Findings).assert_prints("--allow-socket");
+        run("fencelab replay off.jsonl -- sh script")
+            .assert_exit(Exit::Findings)
+            .assert_prints("--allow-socket");
         run("fencelab replay off.jsonl --allow-socket vault -- sh script").assert_success();
         run("SSH_AUTH_SOCK=$PWD/vault fencelab replay off.jsonl -- sh script").assert_success();
     }

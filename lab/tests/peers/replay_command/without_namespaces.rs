@@ -16,7 +16,11 @@ fn clients_are_recorded_and_replayed_with_the_address_of_their_device() {
     let reset = r#"-H Content-Type:application/json -d '{"ResetType":"ForceOff"}' https://192.0.2.5/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"#;
     let outlet = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
     for (device, link, client) in [
-        ("dell/idrac9 --port 623", "ipmi", format!("ipmitool -I lanplus -C3 -H 192.0.2.5 -U admin -P {PASSWORD} power off")),
+        (
+            "dell/idrac9 --port 623",
+            "ipmi",
+            format!("ipmitool -I lanplus -C3 -H 192.0.2.5 -U admin -P {PASSWORD} power off"),
+        ),
         ("apc/rpdu --port 161", "snmp", format!("snmpset -v1 -c {PASSWORD} 192.0.2.5 {outlet} i 2")),
         ("generic/redfish --port 443", "redfish", format!("curl -fsS -u admin:{PASSWORD} {reset}")),
         ("generic/redfish --port 443", "redfish", format!("python3 client.py {PASSWORD}")),
@@ -46,7 +50,9 @@ fn a_script_has_the_same_findings_on_both_machines() {
         .assert_success();
 
     let [usual, filtered] = Machine::PROTECTED.map(|machine| {
-        machine.run(&fixture, "fencelab test off.jsonl --cases 40 --seed 1 --json r.json -- ./script").assert_exit(Exit::Findings);
+        machine
+            .run(&fixture, "fencelab test off.jsonl --cases 40 --seed 1 --json r.json -- ./script")
+            .assert_exit(Exit::Findings);
         let report = fixture.read_json("r.json");
         Vec::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["id"].clone()))
     });
@@ -75,7 +81,8 @@ fn a_tested_script_changes_no_mode_or_time_through_a_descriptor() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.write("data/disk", "");
     let change = |call: &str| format!("python3 -c \"import os; os.{call}\" <data/disk");
-    let calls = ["fchmod(0, 0o600)", "utime(0, (0, 0))", "chmod('/proc/self/fd/0', 0o600)"].map(change).join("\n");
+    let calls =
+        ["fchmod(0, 0o600)", "utime(0, (0, 0))", "chmod('/proc/self/fd/0', 0o600)"].map(change).join("\n");
     fixture.write("script", format!("install -d -m 701 data\n{calls}\n{command} off"));
     let state = || run(&fixture, "stat -c '%a %Y' data data/disk").text();
     let before = state();

@@ -67,7 +67,8 @@ impl BlockedAttempts {
         self.hosts.extend(hosts);
         self.channels.extend(other.channels.difference(&known.channels).cloned());
         let is_harmless = |path: &PathBuf| {
-            known.changes.contains(path) && path.iter().any(|name| TOOL_CACHES.iter().any(|cache| name == *cache))
+            known.changes.contains(path)
+                && path.iter().any(|name| TOOL_CACHES.iter().any(|cache| name == *cache))
         };
         self.changes.extend(other.changes.iter().filter(|path| !is_harmless(path)).cloned());
     }

@@ -43,7 +43,8 @@ impl EntryPlan {
         let allowed = reach.allowed_paths().into_iter().map(Into::into);
         let allowed_sockets = (!reach.has_all_sockets).then(|| allowed.collect());
         // A tested script can rely on the variable on every machine.
-        let needs_variable = matches!(reach.files, FileReach::Private) && std::env::var_os("TMPDIR").is_none();
+        let needs_variable =
+            matches!(reach.files, FileReach::Private) && std::env::var_os("TMPDIR").is_none();
         let variables = Vec::from_iter(needs_variable.then(|| ("TMPDIR".to_owned(), "/tmp".into())));
         Self { allowed_sockets, keeps_descriptors: reach.keeps_descriptors, variables, ..Self::default() }
     }

@@ -155,7 +155,9 @@ impl AskedCalls {
     /// Returns the instructions for each call. All their paths end the filter.
     fn rules(self) -> Vec<(c_long, Vec<Instruction>)> {
         let mut rules = Vec::from(SOCKET_CALLS.map(|call| (call, vec![ASK])));
-        rules.extend(NEW_CALLS.into_iter().chain(MISSING_CALLS).map(|call| (call, vec![refuse(libc::ENOSYS)])));
+        rules.extend(
+            NEW_CALLS.into_iter().chain(MISSING_CALLS).map(|call| (call, vec![refuse(libc::ENOSYS)])),
+        );
 
         let unless_without_address = vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK];
         rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { unless_without_address }));

@@ -127,7 +127,11 @@ impl FilePolicy {
             return open_replacement(file, flags);
         }
         let metadata = match real.metadata() {
-            _ if flags & WRITING_FLAGS == 0 && !real.parent().is_some_and(|it| it == Path::new(TERMINALS)) => return Answer::Allow,
+            _ if flags & WRITING_FLAGS == 0
+                && real.parent() != Some(Path::new(TERMINALS)) =>
+            {
+                return Answer::Allow;
+            }
             Ok(metadata) if !metadata.is_file() && !metadata.is_dir() => metadata,
             Err(_) if flags & libc::O_CREAT == 0 => return Answer::Allow,
             _ => return self.change(real),
