@@ -26,7 +26,10 @@ fn false_successes(timings: &TimingFile) -> Option<(Answer, String)> {
     let count = timings.rows.iter().filter(|row| row.series.has_lied()).count();
     let all = counted(timings.rows.len(), "action");
     (count > 0 && timings.verdict.is_none()).then(|| {
-        (Answer::Failed, format!("Speed: UNSAFE in {count} of {all}. The agent reports success while the plug is on."))
+        (
+            Answer::Failed,
+            format!("Speed: UNSAFE in {count} of {all}. The agent reports success while the plug is on."),
+        )
     })
 }
 
@@ -261,9 +264,11 @@ mod tests {
             BenchRow { series: RunSeries { laps, ..RunSeries::default() }, ..BenchRow::default() }
         };
         let failure = Some("exit 1".to_owned());
-        let unmeasured = BenchRow { series: RunSeries { failure, ..RunSeries::default() }, ..BenchRow::default() };
+        let unmeasured =
+            BenchRow { series: RunSeries { failure, ..RunSeries::default() }, ..BenchRow::default() };
         let answer = |other| {
-            let mut timings: TimingFile = serde_json::from_str(r#"{"format":"","action":"off","rows":[]}"#).unwrap();
+            let mut timings: TimingFile =
+                serde_json::from_str(r#"{"format":"","action":"off","rows":[]}"#).unwrap();
             timings.rows = vec![row(true), other];
             bench_conclusion(&timings, false).answer
         };

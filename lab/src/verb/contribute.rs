@@ -127,9 +127,10 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
     args.privacy.show_changes(&candidate.clean)?;
     warn_about_fixed_hosts(&material, &candidate.clean);
     let agent = agent.filter(|_| candidate.device.is_learned());
+    // The candidate's files go with this folder.
+    let _scratch = agent.is_some().then(ScratchFolder::start);
     let candidate = match &agent {
         Some(agent) => {
-            let _scratch = ScratchFolder::start();
             with_elapsed_time("checking", "trying the agent on the device", || maker.prove(candidate, agent))?
         }
         None => candidate,

@@ -37,8 +37,7 @@ fn the_number_of_jobs_changes_neither_the_cases_nor_the_findings() {
     assert_eq!(cases(&fixture.path("1.journal")), cases(&fixture.path("16.journal")));
     assert_eq!(commands(&one), commands(&many));
     assert_eq!((&one.report()["case-limit"], &one.report()["ended-by"]), (&json!(80), &json!("cases")));
-    for part in ["the search runs 80 cases. ", " of 80 cases, ", "The search ended at its limit of 80 cases."]
-    {
+    for part in ["the search runs 80 cases. ", " of 80 cases, ", "; 80 cases in "] {
         one.assert_prints(part);
     }
 }

@@ -201,7 +201,12 @@ fn usual_reach(args: &RecordArgs, has_host_network: bool) -> Reach {
         reach.network = NetworkReach::Own(HostWatch::BeyondLoopback);
     }
     // The process that watches the command gets two pipes.
-    Reach { has_all_sockets: args.has_usual_command(), keeps_descriptors: true, ..reach }
+    Reach {
+        has_all_sockets: args.has_usual_command(),
+        keeps_descriptors: true,
+        blocks_signals: false,
+        ..reach
+    }
 }
 
 /// Without the device's own address, its name and `{host}` lead to 127.0.0.1.

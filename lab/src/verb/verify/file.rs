@@ -103,8 +103,8 @@ impl FitEntry {
                 .map(|weight| (weight.name().to_owned(), comparison.count(weight)))
                 .into(),
             differences: differences.map(|difference| DifferenceEntry::new(difference, has_lines)).collect(),
-            gaps: comparison.gaps.iter().cloned().collect(),
-            notes: comparison.notes.iter().cloned().collect(),
+            gaps: comparison.gaps.to_vec(),
+            notes: comparison.notes.to_vec(),
         }
     }
 }

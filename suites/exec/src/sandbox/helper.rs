@@ -76,8 +76,8 @@ fn enter(
 
     match (plan.filter, plan.allowed_sockets) {
         (Some(filter), _) => filter.enforce(folder, &mut command)?,
-        (None, Some(allowed)) if is_for_forks => pass_rules_on(&allowed, &mut command)?,
-        (None, Some(allowed)) => kernel_rules::cut_off(&allowed)?,
+        (None, Some(allowed)) if is_for_forks => pass_rules_on(&allowed, plan.may_signal, &mut command)?,
+        (None, Some(allowed)) => kernel_rules::cut_off(&allowed, plan.may_signal)?,
         (None, None) => {}
     }
     become_command(&mut command)
@@ -93,8 +93,8 @@ fn join(namespaces: &OsStr) -> io::Result<()> {
     step(folder.display(), std::env::set_current_dir(&folder))
 }
 
-fn pass_rules_on(allowed: &[OsString], command: &mut Command) -> io::Result<()> {
-    if let Some(rules) = kernel_rules::rules_to_cut_off(allowed)? {
+fn pass_rules_on(allowed: &[OsString], may_signal: bool, command: &mut Command) -> io::Result<()> {
+    if let Some(rules) = kernel_rules::rules_to_cut_off(allowed, may_signal)? {
         fcntl(&rules, FcntlArg::F_SETFD(FdFlag::empty()))?;
         command.env(RULES_VARIABLE, rules.into_raw_fd().to_string());
     }

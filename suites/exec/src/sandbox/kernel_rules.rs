@@ -27,8 +27,8 @@ pub(super) struct FileRules {
     pub(super) listed: Vec<OsString>,
     pub(super) readable: Vec<OsString>,
     pub(super) writable: Vec<OsString>,
-    /// Whether the process may still signal the processes outside, and connect to their abstract sockets.
-    pub(super) reaches_other_processes: bool,
+    /// Whether the process may still signal the processes outside.
+    pub(super) may_signal: bool,
 }
 
 impl FileRules {
@@ -46,8 +46,8 @@ impl FileRules {
             .handle_access(AccessFs::from_all(ABI::V1))?
             .set_compatibility(CompatLevel::BestEffort)
             .handle_access(AccessFs::from_all(NEWEST))?;
-        if !self.reaches_other_processes {
-            rules = rules.scope(Scope::from_all(NEWEST))?;
+        if !self.may_signal {
+            rules = rules.scope(Scope::Signal)?;
         }
         rules
             .create()?
@@ -59,21 +59,23 @@ impl FileRules {
     }
 }
 
-/// Keeps this process from sending signals to the processes outside, and from connecting to their Unix sockets other
-/// than `allowed`, as far as the kernel can. The process must have all rights in its user namespace.
-pub(super) fn cut_off(allowed: &[OsString]) -> io::Result<()> {
+/// Keeps this process from connecting to the Unix sockets outside other than `allowed`, and from sending signals there
+/// unless it `may_signal`, as far as the kernel can. The process must have all rights in its user namespace.
+pub(super) fn cut_off(allowed: &[OsString], may_signal: bool) -> io::Result<()> {
     // Programs such as ping keep their capabilities.
     let enforce = |rules: RulesetCreated| rules.no_new_privs(false).restrict_self().map(drop);
-    step(CUTTING_OFF, outside_rules(allowed).and_then(|rules| rules.map_or(Ok(()), enforce)))
+    step(CUTTING_OFF, outside_rules(allowed, may_signal).and_then(|rules| rules.map_or(Ok(()), enforce)))
 }
 
 /// Returns the rules of [`cut_off`] for another process to enforce, unless the kernel has none of them.
-pub(super) fn rules_to_cut_off(allowed: &[OsString]) -> io::Result<Option<OwnedFd>> {
-    Ok(step(CUTTING_OFF, outside_rules(allowed))?.and_then(Into::into))
+pub(super) fn rules_to_cut_off(allowed: &[OsString], may_signal: bool) -> io::Result<Option<OwnedFd>> {
+    Ok(step(CUTTING_OFF, outside_rules(allowed, may_signal))?.and_then(Into::into))
 }
 
-fn outside_rules(allowed: &[OsString]) -> Result<Option<RulesetCreated>, RulesetError> {
-    let scopes = || strict_rules().scope(Scope::Signal | Scope::AbstractUnixSocket);
+fn outside_rules(allowed: &[OsString], may_signal: bool) -> Result<Option<RulesetCreated>, RulesetError> {
+    let scope =
+        if may_signal { Scope::AbstractUnixSocket.into() } else { Scope::Signal | Scope::AbstractUnixSocket };
+    let scopes = || strict_rules().scope(scope);
     // Any rule about files also forbids moving a file to another folder, unless `Refer` is granted.
     let sockets = scopes().and_then(|rules| rules.handle_access(AccessFs::ResolveUnix | AccessFs::Refer));
     match (sockets, scopes()) {

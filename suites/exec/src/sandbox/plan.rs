@@ -25,6 +25,7 @@ pub(super) struct EntryPlan {
     pub(super) nested_ids: Option<UserIds>,
     /// The Unix sockets outside that the program may use, or `None` if it keeps all of them.
     pub(super) allowed_sockets: Option<Vec<OsString>>,
+    pub(super) may_signal: bool,
     pub(super) keeps_descriptors: bool,
     pub(super) filter: Option<FilterPlan>,
     pub(super) variables: Vec<(String, OsString)>,
@@ -46,7 +47,13 @@ impl EntryPlan {
         let needs_variable =
             matches!(reach.files, FileReach::Private) && std::env::var_os("TMPDIR").is_none();
         let variables = Vec::from_iter(needs_variable.then(|| ("TMPDIR".to_owned(), "/tmp".into())));
-        Self { allowed_sockets, keeps_descriptors: reach.keeps_descriptors, variables, ..Self::default() }
+        Self {
+            allowed_sockets,
+            may_signal: reach.may_signal(),
+            keeps_descriptors: reach.keeps_descriptors,
+            variables,
+            ..Self::default()
+        }
     }
 
     /// Points a program whose files are read-only to a folder in which it can write.

@@ -44,6 +44,8 @@ pub struct Reach {
     pub device: Option<FixedDevice>,
     /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
     pub has_all_sockets: bool,
+    /// Whether it cannot send signals to other processes, as a tested script would to stop a service.
+    pub blocks_signals: bool,
     /// Whether it keeps the sockets, pipes and terminals that it inherits besides its standard streams.
     pub keeps_descriptors: bool,
     /// The sockets, named pipes and device files that it may use anyway. A folder stands for all that is below it.
@@ -117,7 +119,7 @@ impl Reach {
         let ssh_agent = std::env::var_os("SSH_AUTH_SOCK").map(PathBuf::from);
         let allowed = allowed.iter().cloned().chain(ssh_agent).chain(own_terminals()).collect();
         let network = if has_host_network { NetworkReach::Host } else { NetworkReach::default() };
-        Self { network, allowed, ..Self::default() }
+        Self { network, allowed, blocks_signals: true, ..Self::default() }
     }
 
     /// Returns whether there is nothing to protect or to redirect.
@@ -126,6 +128,11 @@ impl Reach {
             && self.has_all_sockets
             && self.device.is_none()
             && self.replacements.is_empty()
+    }
+
+    pub(super) fn may_signal(&self) -> bool {
+        self.has_all_sockets
+            || !self.blocks_signals && !self.layout().is_some_and(SandboxLayout::is_restricted)
     }
 
     pub(super) fn layout(&self) -> Option<&SandboxLayout> {

@@ -212,6 +212,12 @@ pub(super) fn broken_levels(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 
 /// Returns the fix for a level with a device that exists, but is not for the node.
 fn corrected_device(context: &RuleContext<'_>, plan: &NodePlan<'_>, id: &str) -> Vec<ConfigChange> {
+    // An entry that the device's map repeats for another node may have been meant for this one.
+    let explains =
+        |finding: &CheckFinding| finding.devices == [id] && finding.nodes.iter().any(|it| it == plan.name);
+    if let Some(finding) = plugs::repeated_nodes(context).into_iter().find(explains) {
+        return finding.changes;
+    }
     let mut users = context.plans.iter().filter_map(|peer| Some((peer, peer.candidate(id)?)));
     let change = match users.next() {
         // The other node has a device too many, so the level may be right.

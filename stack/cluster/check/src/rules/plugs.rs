@@ -283,8 +283,10 @@ pub(super) fn repeated_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let is_taken = |peer: &NodePlan<'_>| {
             peer.name != node && candidate.mapped_plugs(peer.name).iter().any(|plug| plugs.contains(plug))
         };
+        let misses_device = |peer: &NodePlan<'_>| peer.candidate(id).is_none() && peer.has_in_levels(id);
         let changes = if candidate.plugin.is_some()
             || context.ownership.is_doubtful(id)
+            || context.plans.iter().any(misses_device)
             || context.plans.iter().any(is_taken)
         {
             vec![ask_for_plugs(context, candidate, &nodes)]

@@ -127,9 +127,7 @@ impl FilePolicy {
             return open_replacement(file, flags);
         }
         let metadata = match real.metadata() {
-            _ if flags & WRITING_FLAGS == 0
-                && real.parent() != Some(Path::new(TERMINALS)) =>
-            {
+            _ if flags & WRITING_FLAGS == 0 && real.parent() != Some(Path::new(TERMINALS)) => {
                 return Answer::Allow;
             }
             Ok(metadata) if !metadata.is_file() && !metadata.is_dir() => metadata,

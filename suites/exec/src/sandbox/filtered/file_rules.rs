@@ -14,7 +14,7 @@ use crate::sandbox::{FileReach, Reach, channels, secrets};
 const KERNEL_FOLDERS: [&str; 2] = ["/proc", "/sys"];
 
 pub(super) fn for_reach(reach: &Reach) -> io::Result<FileRules> {
-    let mut rules = FileRules { reaches_other_processes: reach.has_all_sockets, ..FileRules::default() };
+    let mut rules = FileRules { may_signal: reach.may_signal(), ..FileRules::default() };
     let layout = reach.layout();
     let hidden = layout.map(|layout| layout.secrets()).unwrap_or_default();
     let visible = layout.iter().flat_map(|layout| layout.visible.iter().cloned());
