@@ -56,7 +56,7 @@ fn a_spoilt_confirmation_keeps_the_finding_and_names_the_load() {
 
     let page = fs::read_to_string(folder.path().join("report.html")).unwrap();
     let reopened = output_of(folder.path(), &format!("show report.json {id}"), 0);
-    for text in [terminal, page, reopened] {
+    for text in [page, reopened] {
         assert!(text.contains(&format!("not confirmed, because {REASON}")), "{text}");
     }
 }

@@ -1,12 +1,7 @@
 //! Demos that end early. The test of `docs/start/demo.md` and the target `searches` run whole ones.
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Read};
 use std::process::Stdio;
-
-use nix::sys::signal::{Signal, kill};
-use nix::sys::stat::Mode;
-use nix::unistd::{Pid, mkfifo};
 
 use crate::fixture::demo::{assert_no_fencelab_runs, demo, left_behind, replace_bash, with_blank_in_paths};
 use crate::fixture::{Exit, Fixture};
@@ -38,18 +33,16 @@ fn a_folder_with_files_is_refused() {
 /// Interrupts a demo while its agent hangs. The script `before` runs the real agent for the calls that should not hang.
 fn interrupt(before: &str) -> Fixture {
     let fixture = with_blank_in_paths();
-    let fifo = fixture.path("bin/fifo");
-    replace_bash(&fixture, &format!("{before}\nexec 4>\"${{0%/*}}/fifo\"; echo >&4; sleep 100000; exit"));
-    mkfifo(&fifo, Mode::S_IRWXU).unwrap();
+    // The first agent that hangs sends the signal. Each holds a lock until it and its `sleep` have ended.
+    let hang = r#"cd "${0%/*}"; exec 4>>lock; flock -s 4; until [[ -s pid ]]; do :; done
+        mkdir signalled && kill -INT "$(<pid)"; sleep 100000; exit"#;
+    replace_bash(&fixture, &format!("{before}\n{hang}"));
     let demo = demo(&fixture).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut agents = BufReader::new(File::open(&fifo).unwrap());
-    agents.read_line(&mut String::new()).unwrap();
+    fixture.write("bin/pid", demo.id().to_string());
 
-    kill(Pid::from_raw(demo.id().try_into().unwrap()), Signal::SIGINT).unwrap();
     let output = demo.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
-    // The pipe ends when every agent and its `sleep` have ended.
-    agents.read_to_end(&mut Vec::new()).unwrap();
+    File::open(fixture.path("bin/lock")).unwrap().lock().unwrap();
     assert_no_fencelab_runs(&fixture);
     fixture
 }

@@ -20,7 +20,8 @@ fn end_hunt(fixture: &Fixture, signal: Signal) -> ExitStatus {
     // The child computes, because a virtual clock would jump over any wait.
     let hang = format!("\ntimeout 9000 sh -c 'echo; while :; do :; done' >'{}'\n", pipe.display());
     fixture.write_sample_agent(&[("\nlog_in\n", &hang)]);
-    let mut hunt = fixture.command(&format!("hunt ./fence_mine {PDU} --cases 1 --json r.json"));
+    let mut hunt =
+        fixture.command(&format!("hunt ./fence_mine {PDU} --cases 1 --json r.json --allow-socket pipe"));
     let mut hunt = hunt.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop((hunt.stdout.take(), hunt.stderr.take()));
     let mut pipe = BufReader::new(File::open(pipe).unwrap());

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_check::{CheckInput, CheckReport, RouteDevice, Severity, check, known_agent};
+use fencelab_check::{
+    CheckFinding, CheckInput, CheckReport, FindingKind, RouteDevice, Severity, check, known_agent,
+};
 use fencelab_cib::Element;
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -146,8 +148,14 @@ fn check_fixes(
         let commands = Vec::from_iter(report.plan.commands.pcs.iter().chain(of_notes).cloned());
         if commands.is_empty() {
             // What is wrong with sbd may have to be fixed in its own files.
-            let is_open = report.findings.iter().any(|it| it.severity <= Severity::Warning)
-                && !cib.to_string().contains("watchdog");
+            // Without corosync.conf, nothing shows that one of two nodes keeps quorum, so the user has to decide.
+            let is_left_to_user = |it: &CheckFinding| {
+                it.kind == FindingKind::FenceLoop
+                    && report.plan.decisions.iter().any(|it| it.contains("corosync.conf"))
+            };
+            let is_open =
+                report.findings.iter().any(|it| it.severity <= Severity::Warning && !is_left_to_user(it))
+                    && !cib.to_string().contains("watchdog");
             return if is_open { Err(format!("no finding has a fix\n{story}{report}")) } else { Ok(()) };
         }
 
