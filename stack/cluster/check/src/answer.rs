@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::finding::FindingRole;
+use crate::finding::{FindingRole, first_sentence};
 use crate::{CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedFencing, Severity};
 
 /// The gravest result of a check.
@@ -246,12 +246,6 @@ pub(crate) fn decision_for(finding: &CheckFinding, others: usize) -> String {
         _ => format!(" Do the same for the {others} other {} findings.", finding.kind.name()),
     };
     format!("{} {}{more}", finding.brief(), remedy_of(finding))
-}
-
-/// Returns a text up to the first full stop outside its quotations.
-pub(crate) fn first_sentence(text: &str) -> &str {
-    let mut starts = text.match_indices(". ").map(|(end, _)| &text[..=end]);
-    starts.find(|start| start.matches('"').count().is_multiple_of(2)).unwrap_or(text)
 }
 
 /// Returns what a kind of finding means for the cluster, and what usually cures it.

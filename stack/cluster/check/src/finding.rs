@@ -270,7 +270,7 @@ impl CheckFinding {
     /// Returns the first sentence of its reason, or a shorter form of that.
     #[must_use]
     pub fn brief(&self) -> &str {
-        self.summary.as_deref().unwrap_or_else(|| crate::answer::first_sentence(&self.reason))
+        self.summary.as_deref().unwrap_or_else(|| first_sentence(&self.reason))
     }
 
     /// Makes it a note, for a case that the vendors' guides accept.
@@ -296,4 +296,10 @@ pub(crate) fn join_with_and(words: impl IntoIterator<Item = impl ToString>) -> S
     let mut words: Vec<_> = words.into_iter().map(|word| word.to_string()).collect();
     let last = words.pop().unwrap_or_default();
     if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }
+}
+
+/// Returns a text up to the first full stop outside its quotations.
+pub(crate) fn first_sentence(text: &str) -> &str {
+    let mut starts = text.match_indices(". ").map(|(end, _)| &text[..=end]);
+    starts.find(|start| start.matches('"').count().is_multiple_of(2)).unwrap_or(text)
 }

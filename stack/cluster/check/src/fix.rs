@@ -4,7 +4,16 @@ use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
 use serde::{Deserialize, Serialize};
 
-use crate::input::level_target;
+use crate::level_nodes::LevelNodes;
+
+pub(crate) const NODE: &str = "NODE";
+pub(crate) const VALUE: &str = "VALUE";
+/// The words that stand in a printed command for what only the administrator knows.
+const PLACEHOLDERS: [&str; 9] = ["ADDRESS", "DISK", "ID", "KEY", NODE, "PLUG", "SCRIPT", "USER", VALUE];
+
+pub(crate) fn is_placeholder(word: &str) -> bool {
+    PLACEHOLDERS.contains(&word)
+}
 
 /// One change to the configuration. Words in capitals are placeholders for what only the administrator knows.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -190,7 +199,8 @@ impl ConfigChange {
             Self::AddLevel { index, target, devices } => {
                 let id =
                     format!("fl-{target}-{index}").replace(|c: char| !c.is_alphanumeric() && c != '-', "_");
-                let level = level_target(target)
+                let level = LevelNodes::from_pcs(target)
+                    .element()
                     .with("id", id)
                     .with("index", index)
                     .with("devices", devices.join(","));
@@ -198,7 +208,7 @@ impl ConfigChange {
                 Some(line("cibadmin --modify --allow-create --scope configuration --xml-text", [xml]))
             }
             Self::DeleteLevel { index, target } => {
-                let attributes = level_target(target).with("index", index).attributes;
+                let attributes = LevelNodes::from_pcs(target).element().with("index", index).attributes;
                 let tests = String::from_iter(
                     attributes.iter().map(|(name, value)| format!("[@{name}=\"{value}\"]")),
                 );

@@ -38,7 +38,7 @@ use fencelab_cib::Element;
 use crate::{Acceptance, ClusterTool, InputGaps, LogCollector};
 pub use content::{ClusterText, FileStart};
 use draft::InputDraft;
-pub(crate) use edit::{apply_changes, level_target};
+pub(crate) use edit::apply_changes;
 use paste::TextContent;
 use report::ReportFiles;
 pub(crate) use rule::has_unread;

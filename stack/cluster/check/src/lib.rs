@@ -21,6 +21,7 @@ mod finding;
 mod fix;
 mod gaps;
 mod input;
+mod level_nodes;
 mod log;
 mod ownership;
 mod plan;
@@ -29,6 +30,7 @@ mod probe;
 mod quote;
 mod rehearsal;
 mod repair;
+mod repair_plan;
 mod report;
 mod rules;
 mod sbd;
@@ -57,7 +59,7 @@ pub use probe::{
     HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
-pub use repair::RepairPlan;
+pub use repair_plan::RepairPlan;
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
     ProbeReport, ProbedPlug, RouteDevice,

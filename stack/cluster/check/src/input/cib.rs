@@ -2,6 +2,8 @@
 
 use fencelab_cib::Element;
 
+use crate::level_nodes::LevelNodes;
+
 const RESOURCE_KINDS: [&str; 6] = ["primitive", "group", "clone", "master", "bundle", "template"];
 const MAIN_PROPERTIES: &str = "cib-bootstrap-options";
 
@@ -81,32 +83,6 @@ pub(super) fn location(resource: &str, is_pattern: bool, node_and_score: Option<
         .with(if is_pattern { "rsc-pattern" } else { "rsc" }, resource)
         .with("node", node)
         .with("score", score)
-}
-
-/// The nodes that a fencing level is for.
-#[derive(Clone, Debug)]
-pub(super) enum LevelNodes {
-    Name(String),
-    Pattern(String),
-    /// Those with an attribute, which is written as `NAME=VALUE`.
-    Attribute(String),
-    All,
-}
-
-impl LevelNodes {
-    /// Returns a level with only the attributes of this target.
-    pub(super) fn element(&self) -> Element {
-        let level = Element::new("fencing-level");
-        match self {
-            Self::Name(name) => level.with("target", name),
-            Self::Pattern(pattern) => level.with("target-pattern", pattern),
-            Self::Attribute(pair) => {
-                let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-                level.with("target-attribute", name).with("target-value", value)
-            }
-            Self::All => level,
-        }
-    }
 }
 
 /// Returns whether two levels have the same target.

@@ -2,8 +2,9 @@
 
 use fencelab_cib::Element;
 
-use super::cib::{CibDraft, LevelNodes, has_same_target, location, primitive, set_value};
+use super::cib::{CibDraft, has_same_target, location, primitive, set_value};
 use crate::fix::ConfigChange;
+use crate::level_nodes::LevelNodes;
 
 /// Returns the CIB after these changes, or `None` if one of them names a resource that does not exist.
 pub(crate) fn apply_changes(cib: Element, changes: &[ConfigChange]) -> Option<Element> {
@@ -42,7 +43,7 @@ fn apply(draft: &mut CibDraft, change: &ConfigChange) -> Option<()> {
             draft.put_level(&LevelNodes::Name(target.clone()), &index.to_string(), &devices.join(","));
         }
         ConfigChange::DeleteLevel { index, target } => {
-            let target = level_target(target);
+            let target = LevelNodes::from_pcs(target).element();
             let levels = &mut draft.section_mut("fencing-topology").children;
             levels.retain(|level| !has_same_target(level, &target) || level.number::<u8>("index") != *index);
         }
@@ -58,14 +59,4 @@ fn apply(draft: &mut CibDraft, change: &ConfigChange) -> Option<()> {
         }
     }
     Some(())
-}
-
-/// Returns a level with only the attributes of a target, which is in the syntax of pcs.
-pub(crate) fn level_target(target: &str) -> Element {
-    let nodes = match target.split_once('%') {
-        Some(("regexp", pattern)) => LevelNodes::Pattern(pattern.to_owned()),
-        Some(("attrib", pair)) => LevelNodes::Attribute(pair.to_owned()),
-        _ => LevelNodes::Name(target.to_owned()),
-    };
-    nodes.element()
 }

@@ -4,20 +4,12 @@ use fencelab_cib::Element;
 use fencelab_cib::agent::ValueType;
 
 use crate::agents::DescribedAgent;
-use crate::fix::ConfigChange;
+use crate::fix::{ConfigChange, NODE, VALUE, is_placeholder};
 use crate::rules::mentions;
 
-const NODE: &str = "NODE";
-const VALUE: &str = "VALUE";
-/// The words that stand in a printed command for what only the administrator knows.
-const PLACEHOLDERS: [&str; 9] = ["ADDRESS", "DISK", "ID", "KEY", NODE, "PLUG", "SCRIPT", "USER", VALUE];
 const SEPARATORS: [char; 6] = [':', ';', ',', '=', '/', ' '];
 /// Trial values count from here, so that they differ from the plugs and times of a real cluster.
 const FIRST_NUMBER: usize = 61_000_001;
-
-pub(crate) fn is_placeholder(word: &str) -> bool {
-    PLACEHOLDERS.contains(&word)
-}
 
 /// Returns the placeholders in a change.
 pub(super) fn used_by(change: &ConfigChange) -> impl Iterator<Item = &str> {

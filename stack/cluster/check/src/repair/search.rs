@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
 
-use super::RepairPlan;
 use super::placeholders::{self, TrialAnswers, TrialNumbers};
 use crate::agents::DescribedAgent;
 use crate::answer::decision_for;
 use crate::fix::{ConfigChange, FixCommands};
 use crate::input::apply_changes;
-use crate::{Acceptance, CheckFinding, CheckReport, FindingKind, NodeFenceability, Severity};
+use crate::{Acceptance, CheckFinding, CheckReport, FindingKind, NodeFenceability, RepairPlan, Severity};
 
 /// The number of trials after which the search gives up, and keeps what it has proved so far.
 const TRIALS_MAX: usize = 40;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind};
+use crate::fix::is_placeholder;
 use crate::plan::NodePlan;
-use crate::repair::is_placeholder;
 
 pub(super) fn unfilled(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut found = BTreeSet::new();

@@ -13,7 +13,7 @@ use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
-use crate::repair::RepairPlan;
+use crate::repair_plan::RepairPlan;
 use crate::setup::DeviceCandidate;
 use crate::version::knows_delay_maps;
 

@@ -3,11 +3,12 @@
 use fencelab_cib::Element;
 
 use crate::gaps::ConfigPart;
-use crate::input::cib::{LevelNodes, child_mut, location, nvpair, primitive, set_pair, set_value};
+use crate::input::cib::{child_mut, location, nvpair, primitive, set_pair, set_value};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::relations::Relation;
 use crate::input::words::{file_name, pair};
 use crate::input::{commands, harmless, rule};
+use crate::level_nodes::LevelNodes;
 
 /// Applies a statement. Those that have no bearing on fencing or services, such as alerts, are skipped.
 pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {

@@ -4,11 +4,12 @@ use fencelab_cib::Element;
 
 use super::services::{apply_to_services, change_operations, remove_operations};
 use crate::gaps::ConfigPart::{self, Constraints, Devices, Levels, NodeAttributes, Nodes, Properties};
-use crate::input::cib::{LevelNodes, child_mut, has_same_target, location, primitive, set_value};
+use crate::input::cib::{child_mut, has_same_target, location, primitive, set_value};
 use crate::input::commands::{CommandOutcome, is_device, remove, require_no_device, update};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::words::{is_computed, pair};
 use crate::input::{harmless, rule};
+use crate::level_nodes::LevelNodes;
 
 /// The options that take the next word as their value.
 const WITH_VALUE: [&str; 14] = [
@@ -357,15 +358,6 @@ fn set_properties(draft: &mut InputDraft, node: Option<&str>, words: &[&str]) ->
     pairs(words, if node.is_some() { NodeAttributes } else { Properties }).map(drop)
 }
 
-fn level_nodes(word: &str) -> LevelNodes {
-    match word.split_once('%') {
-        Some(("regexp", pattern)) => LevelNodes::Pattern(pattern.to_owned()),
-        Some(("attrib", attribute)) => LevelNodes::Attribute(attribute.to_owned()),
-        Some(("node", name)) => LevelNodes::Name(name.to_owned()),
-        _ => LevelNodes::Name(word.to_owned()),
-    }
-}
-
 /// Applies the words after `pcs stonith level`: `add INDEX TARGET DEVICE…`, or a form that removes levels.
 fn change_level(draft: &mut InputDraft, words: &[&str]) -> Understood {
     let is_index = |word: &str| word.parse::<u32>().is_ok();
@@ -374,7 +366,7 @@ fn change_level(draft: &mut InputDraft, words: &[&str]) -> Understood {
         ["add", index, target, ref devices @ ..] if is_index(index) && !target.contains('$') => {
             let devices = devices.iter().filter(|word| !word.contains('=')).flat_map(|word| word.split(','));
             let devices: Vec<_> = devices.filter(|id| !id.is_empty()).collect();
-            draft.cib.put_level(&level_nodes(target), index, &devices.join(","));
+            draft.cib.put_level(&LevelNodes::from_pcs(target), index, &devices.join(","));
             return Ok(());
         }
         ["clear"] => (None, None),
@@ -387,7 +379,7 @@ fn change_level(draft: &mut InputDraft, words: &[&str]) -> Understood {
         }
         _ => return unread(Levels),
     };
-    let target = target.map(|word| level_nodes(word).element());
+    let target = target.map(|word| LevelNodes::from_pcs(word).element());
     let is_removed = |level: &Element| {
         index.is_none_or(|index| level.get("index") == index)
             && target.as_ref().is_none_or(|target| has_same_target(level, target))

@@ -4,10 +4,11 @@ use fencelab_cib::Element;
 use serde_json::Value;
 
 use crate::gaps::ConfigPart;
-use crate::input::cib::{LevelNodes, location, nvpair};
+use crate::input::cib::{location, nvpair};
 use crate::input::commands::CommandOutput;
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::rule;
+use crate::level_nodes::LevelNodes;
 
 /// Reads an object. Returns `None` if it is not of pcs.
 pub(in crate::input) fn read(

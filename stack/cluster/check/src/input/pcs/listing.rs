@@ -6,11 +6,12 @@ use super::locations::LocationListing;
 use super::resources::ResourceListing;
 use crate::ClusterTool;
 use crate::gaps::ConfigPart;
-use crate::input::cib::{LevelNodes, child_where, set_pair, set_value};
+use crate::input::cib::{child_where, set_pair, set_value};
 use crate::input::commands::CommandOutput;
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::relations::Relation;
 use crate::input::{corosync, sbd, words};
+use crate::level_nodes::LevelNodes;
 
 /// A section of the output, with what its earlier lines have said.
 #[derive(Default)]
