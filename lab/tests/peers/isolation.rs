@@ -14,7 +14,7 @@ fn a_client_with_a_fixed_host_is_recorded_whether_or_not_it_uses_the_proxy() {
     let host = format!("localhost:{}", device.ready()["port"]);
 
     for option in ["--proxytunnel", "--noproxy localhost"] {
-        let client = format!("curl -sSf {option} https://{host}/redfish/v1/");
+        let client = format!("curl -ksSf {option} https://{host}/redfish/v1/");
         fixture
             .run(&format!("record --link https --device {host} --force -o x.jsonl -- {client}"))
             .assert_success();

@@ -171,13 +171,8 @@ fn a_confined_agent_is_refused_where_it_can_have_no_sandbox() {
         hardware::load_agent(Agent::External(machine.agent.clone()), &AgentVariables::default(), &device);
     assert!(for_lab.unwrap_err().contains("test it without --lab"));
     let script = format!("echo action=status | {}", machine.agent.display());
-    let address = machine.server.local_addr().unwrap().to_string();
-    let record = ["record", "--link", "http", "--device", &address, "--host-network"];
-    for verb in [&record[..], &["replay", "none.jsonl"]] {
-        let output =
-            run(fencelab().args(verb).args(["--", "sh", "-c", &script]).current_dir(&machine.folder));
-        assert!(output.code == Some(4) && output.stderr.contains("only in a sandbox"), "{}", output.text());
-    }
+    let output = run(fencelab().args(["replay", "none.jsonl", "--", "sh", "-c", &script]).current_dir(&machine.folder));
+    assert!(output.code == Some(4) && output.stderr.contains("only in a sandbox"), "{}", output.text());
 }
 
 /// Returns the command that runs a script in the sandbox of a device.

@@ -125,7 +125,7 @@ fn a_restart_does_not_pass_for_an_off() {
     for verb in ["cycle", "reset"] {
         test(&fixture, "--fault ''", &format!("{command} {verb}"))
             .assert_exit(Exit::Findings)
-            .assert_prints("unlike in the recording");
+            .assert_prints("but its power command was `");
     }
 }
 

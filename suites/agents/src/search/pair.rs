@@ -20,7 +20,6 @@ use crate::model::origin::OmittedAgents;
 use crate::model::protocol;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::search::plan::Plan;
-use fencelab_exec::agent_sandbox;
 use fencelab_exec::testability::{self, MissingNeed};
 
 /// One agent on one device, with the extent to which it is tested.
@@ -81,6 +80,7 @@ pub(crate) fn load_pairs(
         for agent in agents {
             let for_device = depends_on_device(&agent, spec).then(|| {
                 let is_sandboxed = testability::sandbox_for(&agent, spec).is_some();
+                check_sandbox(&agent, spec)?;
                 load_versions(plan, &agent, is_sandboxed, Some(spec)).map(Arc::new)
             });
             let Some(subject) = for_device.as_ref().or(loaded.get(&agent)) else { continue };
@@ -151,8 +151,7 @@ fn check_pair<'a>(
     works: &WorkCheck<'_>,
 ) -> Result<&'a Arc<AgentUnderTest>, LoadFailure> {
     let subject = loaded.as_ref().map_err(Clone::clone)?;
-    testability::check_sandbox(&subject.agent, spec)
-        .map_err(|error| LoadFailure::Machine(error.to_string()))?;
+    check_sandbox(&subject.agent, spec)?;
     for version in [subject].into_iter().chain(&subject.earlier) {
         if !names_address(&plan.options, &version.metadata) {
             check_aim(version, spec).map_err(LoadFailure::Agent)?;
@@ -175,6 +174,10 @@ fn check_pair<'a>(
     Ok(subject)
 }
 
+fn check_sandbox(agent: &Agent, spec: &DeviceSpec) -> Result<(), LoadFailure> {
+    testability::check_sandbox(agent, spec).map_err(|error| LoadFailure::Machine(error.to_string()))
+}
+
 fn missing_needs(agent: &Agent, environment: &AgentVariables) -> Vec<MissingNeed> {
     let environment = agent.environment(environment);
     agent.program().map(|program| testability::missing_needs(program, &environment)).unwrap_or_default()
@@ -186,10 +189,15 @@ fn load_agents(plan: &Plan) -> BTreeMap<Agent, LoadedAgent> {
     const PROGRAMS_PER_CORE: usize = 2;
     // An agent that runs in a sandbox on each of its devices does so for its metadata, too.
     let mut is_sandboxed: BTreeMap<Agent, bool> = BTreeMap::new();
+    // It is not started at all if this machine can make none of those sandboxes.
+    let mut support: BTreeMap<Agent, Result<(), LoadFailure>> = BTreeMap::new();
     for spec in &plan.devices {
         for agent in agents_for(spec, &plan.agents).unwrap_or_default() {
             if depends_on_device(&agent, spec) {
                 continue;
+            }
+            if !support.get(&agent).is_some_and(Result::is_ok) {
+                support.insert(agent.clone(), check_sandbox(&agent, spec));
             }
             let is_sandboxed_here = testability::sandbox_for(&agent, spec).is_some();
             *is_sandboxed.entry(agent).or_insert(true) &= is_sandboxed_here;
@@ -199,7 +207,7 @@ fn load_agents(plan: &Plan) -> BTreeMap<Agent, LoadedAgent> {
         is_sandboxed.keys().cloned().partition(Agent::is_builtin);
     let loaded = Mutex::new(BTreeMap::new());
     let load_one = |agent: Agent| {
-        let subject = load_versions(plan, &agent, is_sandboxed.get(&agent) == Some(&true), None);
+        let subject = support[&agent].clone().and_then(|()| load_versions(plan, &agent, is_sandboxed[&agent], None));
         lock(&loaded).insert(agent, subject.map(Arc::new));
     };
     let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
@@ -214,10 +222,6 @@ fn load_versions(
     is_sandboxed: bool,
     spec: Option<&DeviceSpec>,
 ) -> Result<AgentUnderTest, LoadFailure> {
-    if is_sandboxed && let Some(program) = agent.program() {
-        agent_sandbox::check_support(&testability::sandbox_for_metadata(program))
-            .map_err(|error| LoadFailure::Machine(error.to_string()))?;
-    }
     let load = |agent: &Agent| load_version(plan, agent, is_sandboxed, spec);
     let subject = load(agent).map_err(|failure| match (failure, plan.earlier.get(agent)) {
         // What both versions lack is no fault of the change.
