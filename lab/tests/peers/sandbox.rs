@@ -171,7 +171,9 @@ fn a_confined_agent_is_refused_where_it_can_have_no_sandbox() {
         hardware::load_agent(Agent::External(machine.agent.clone()), &AgentVariables::default(), &device);
     assert!(for_lab.unwrap_err().contains("test it without --lab"));
     let script = format!("echo action=status | {}", machine.agent.display());
-    let output = run(fencelab().args(["replay", "none.jsonl", "--", "sh", "-c", &script]).current_dir(&machine.folder));
+    let output = run(fencelab()
+        .args(["replay", "none.jsonl", "--", "sh", "-c", &script])
+        .current_dir(&machine.folder));
     assert!(output.code == Some(4) && output.stderr.contains("only in a sandbox"), "{}", output.text());
 }
 

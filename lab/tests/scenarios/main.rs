@@ -194,7 +194,9 @@ fn sbd_resets_the_promoted_node_and_a_fail_count_strands_a_service() {
 
     let (code, text, report, _folder) = drill.finish();
     assert_eq!(code, Some(1), "{text}");
-    assert_eq!(report["answer"]["advice"], "pcs resource cleanup web node=alder", "{text}");
+    let plan =
+        "pcs resource cleanup web node=alder\npcs stonith update disk 'pcmk_delay_base=alder:15s;birch:0s'";
+    assert_eq!(report["answer"]["advice"], plan, "{text}");
     assert_eq!(report["differences"], serde_json::json!([]), "{text}");
 
     let run = &report["scenarios"][0]["runs"][0];

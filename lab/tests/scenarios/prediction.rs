@@ -7,7 +7,7 @@ use serde_json::Value;
 
 const IN_CLOUD: &str = "node 1: alder
 node 2: birch
-primitive cloud stonith:fence_aws params region=north pcmk_host_map=\"alder:i-1;birch:i-2\" pcmk_delay_max=30
+primitive cloud stonith:fence_azure_arm params resourceGroup=north subscriptionId=1 msi=true pcmk_host_map=\"alder:i-1;birch:i-2\" pcmk_delay_max=30
 primitive db ocf:heartbeat:pgsql meta priority=10
 primitive web ocf:heartbeat:apache
 location db-on-alder db 50: alder

@@ -207,7 +207,8 @@ fn load_agents(plan: &Plan) -> BTreeMap<Agent, LoadedAgent> {
         is_sandboxed.keys().cloned().partition(Agent::is_builtin);
     let loaded = Mutex::new(BTreeMap::new());
     let load_one = |agent: Agent| {
-        let subject = support[&agent].clone().and_then(|()| load_versions(plan, &agent, is_sandboxed[&agent], None));
+        let subject =
+            support[&agent].clone().and_then(|()| load_versions(plan, &agent, is_sandboxed[&agent], None));
         lock(&loaded).insert(agent, subject.map(Arc::new));
     };
     let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
