@@ -33,7 +33,7 @@ SEARCH_WEIGHTS = {
     "reference/environment.md": 0.1,
     "reference/fabric-report.md": 0.5,
     "reference/report-format.md": 0.5,
-    "start/upgrading.md": 0.3,
+    f"{OUTSIDE}/CHANGELOG.md": 0.3,
     f"{OUTSIDE}/": 0.6,
 }
 
