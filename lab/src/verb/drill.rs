@@ -160,7 +160,7 @@ pub(crate) fn local_options(
 fn own_program(name: &str) -> Result<PathBuf, VerbError> {
     let path = std::env::current_exe().or_exit(ExitKind::System)?.with_file_name(name);
     if !path.is_file() {
-        let words = format!("{} is missing; docs/stack/pacemaker.md says what to install", path.display());
+        let words = format!("{} is missing; stack/agents/README.md says what to install", path.display());
         return Err(VerbError::new(ExitKind::Untested, words));
     }
     Ok(path)

@@ -48,7 +48,7 @@ fn redfish() {
 /// It needs the schemas of Pacemaker.
 #[test]
 fn cib() {
-    shell().follow("docs/stack/cib.md");
+    shell().follow("stack/cluster/cib/README.md");
 }
 
 #[test]

@@ -200,7 +200,7 @@ pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
     run("cts", cts_command()?.args(options))
 }
 
-/// Runs cts-fencing, and fails unless all tests pass but the one that docs/internals/fenced.md explains.
+/// Runs cts-fencing, and fails unless all tests pass but the one that stack/cluster/fenced/README.md explains.
 pub(crate) fn cts_with_known_failure(size: CampaignSize) -> anyhow::Result<()> {
     const KNOWN: &str = "FAILURE - 'standalone_low_level_api_test'";
     let log = tools::own_root().join("cts-fencing.log");

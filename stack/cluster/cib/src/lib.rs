@@ -1,4 +1,4 @@
-//! Pacemaker's configuration, the CIB. Only [`load`] does I/O; `docs/stack/cib.md` describes the program.
+//! Pacemaker's configuration, the CIB. Only [`load`] does I/O; `stack/cluster/cib/README.md` describes the program.
 
 pub mod acl;
 pub mod agent;

@@ -16,7 +16,7 @@ use crate::{CibErrorKind, Element, ElementPosition, Result};
 pub fn select(root: &Element, xpath: &str) -> Result<Vec<ElementPosition>> {
     let expression = parse::parse(xpath).map_err(|rest| {
         CibErrorKind::Argument.because(format!(
-            "cannot read the XPath {xpath:?} near {rest:?}; docs/stack/cib.md lists what is supported"
+            "cannot read the XPath {xpath:?} near {rest:?}; stack/cluster/cib/README.md lists what is supported"
         ))
     })?;
     let nodes = XPathEvaluator(root)

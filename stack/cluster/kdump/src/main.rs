@@ -1,4 +1,4 @@
-//! Fencing that waits for crash dumps. `docs/stack/kdump.md` describes it.
+//! Fencing that waits for crash dumps. `stack/cluster/kdump/README.md` describes it.
 
 mod agent;
 mod check;

@@ -1,5 +1,5 @@
 //! Decides which nodes may run after a split: votequorum's rules, a quorum device and its arbiter. Nothing in
-//! this library does I/O; `docs/stack/quorum.md` describes the programs.
+//! this library does I/O; `stack/cluster/quorum/README.md` describes the programs.
 
 pub mod arbiter;
 pub mod client;

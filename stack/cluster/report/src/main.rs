@@ -1,4 +1,4 @@
-//! Collects from all nodes of a cluster what a supporter needs. `docs/stack/report.md` describes it.
+//! Collects from all nodes of a cluster what a supporter needs. `stack/cluster/report/README.md` describes it.
 
 mod archive;
 mod collect;

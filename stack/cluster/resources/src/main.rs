@@ -1,4 +1,4 @@
-//! Resource agents in one program, which is called by the name of an agent. `docs/stack/resources.md` describes them.
+//! Resource agents in one program, which is called by the name of an agent. `stack/cluster/resources/README.md` describes them.
 
 mod agent;
 mod dns;

@@ -1,4 +1,4 @@
-//! Tickets between sites, in the protocol of booth. Nothing in this library does I/O; `docs/stack/tickets.md` describes the daemon.
+//! Tickets between sites, in the protocol of booth. Nothing in this library does I/O; `stack/cluster/ticket/README.md` describes the daemon.
 
 pub mod config;
 pub mod lease;

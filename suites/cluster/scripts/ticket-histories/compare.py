@@ -15,7 +15,7 @@ MIXES = ("obb", "bob", "bbo", "oob", "obo", "boo", "ooo")
 
 
 class Verdict(enum.Enum):
-    """The result of one history. docs/stack/tickets.md lists the differences that are not wrong."""
+    """The result of one history. stack/cluster/ticket/README.md lists the differences that are not wrong."""
 
     EQUAL = "equal"
     OTHER_WINNER = "another site wins an election"

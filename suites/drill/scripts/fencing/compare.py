@@ -3,7 +3,7 @@
 NODES is a list in JSON, in which nodes with Pacemaker's daemon and with ours alternate.
 
 The orders that the agents get, with all their options, and the exit code of stonith_admin must be equal. Any other
-outcome must be one of the differences that docs/internals/fenced.md lists.
+outcome must be one of the differences that stack/cluster/fenced/README.md lists.
 """
 
 from __future__ import annotations

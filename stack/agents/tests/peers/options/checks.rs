@@ -41,8 +41,8 @@ fn every_option_has_a_row_or_a_reason() {
     let differences = table.differences.iter().map(|known| &known.reason);
     for reason in differences.chain(table.not_compared.iter().map(|entry| &entry.reason)) {
         assert!(
-            include_str!("../../../../../docs/reference/builtin-agents.md").contains(reason),
-            "docs/reference/builtin-agents.md lacks: {reason}"
+            include_str!("../../../../../stack/agents/README.md").contains(reason),
+            "stack/agents/README.md lacks: {reason}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The fencing daemon: the shell around [`fencelab_fenced::FencerCore`]. `docs/stack/fenced.md` describes it.
+//! The fencing daemon: the shell around [`fencelab_fenced::FencerCore`]. `stack/cluster/fenced/README.md` describes it.
 
 mod agents;
 mod cib;
