@@ -1,4 +1,4 @@
-# The checks that take too long for a pull request. docs/internals/campaigns.md says what each proves.
+# The checks that take too long for a pull request. xtask/README.md says what each proves.
 name: campaigns
 
 on:

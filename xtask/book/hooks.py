@@ -23,7 +23,6 @@ OUTSIDE = "repository"
 SEARCH_WEIGHTS = {
     "findings/reports.md": 0.0,
     "findings/": 0.4,
-    "internals/": 0.3,
     "design.md": 0.3,
     "safety.md": 0.5,
     # These two have so many words that they match almost any question.

@@ -10,10 +10,9 @@ extra_css: [book.css]
 use_directory_urls: false
 exclude_docs: |
   /SUMMARY.md
-# Their folders have an index.
+# Their folder has an index.
 not_in_nav: |
   /findings/
-  /internals/
 
 validation:
   omitted_files: warn

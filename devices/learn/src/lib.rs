@@ -3,7 +3,7 @@
 //!
 //! [`learn`] is a pure function. It takes transcripts, and returns the text of a `device.toml` and the table
 //! of recorded objects. Notes say how certain each result is and what is unknown. Every recorded request is
-//! also sent to the learnt device, and the answers are compared. `docs/internals/learning.md` explains its decisions.
+//! also sent to the learnt device, and the answers are compared. `devices/learn/README.md` explains its decisions.
 //!
 //! Such a draft is a template, which generalises to other plugs. A [`ReplayDraft`] is the draft that does not.
 //!

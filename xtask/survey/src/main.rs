@@ -1,5 +1,5 @@
 //! Keeps the case of each known bug of ClusterLabs' agents in one file, and renders from it the built-in list, the records
-//! of `check` and the safety table. `cargo xtask campaign survey` and `known-bugs` call it; see docs/internals/campaigns.md.
+//! of `check` and the safety table. `cargo xtask campaign survey` and `known-bugs` call it; see xtask/README.md.
 
 mod agent;
 mod bug_list;

@@ -5,7 +5,7 @@ use std::fmt;
 use data_encoding::BASE64;
 use fencelab_transcript::call::fill;
 
-/// An option, and a pattern for its value. docs/reference/reading-changes.md lists the placeholders.
+/// An option, and a pattern for its value. docs/reference/comparison.md lists the placeholders.
 #[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct ValueForm {
     pub(crate) option: String,

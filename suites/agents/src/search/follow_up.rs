@@ -1,4 +1,4 @@
-//! The cases that follow from what the fixed cases of the set have shown. docs/internals/search.md describes them.
+//! The cases that follow from what the fixed cases of the set have shown. suites/agents/README.md describes them.
 //!
 //! The first case that reaches a point of the agent's source is a *seed*, and is varied. The follow-ups come in generations, each of
 //! which begins when all earlier cases have ended, so that timing has no part in them.

@@ -81,7 +81,7 @@ fn drawn_cases_end_alike_under_both_clocks() {
     plan.devices.retain(|spec| is_campaign() || SAMPLED.contains(&spec.id.as_str()));
     // The runs in real time mostly sleep.
     plan.concurrency *= 4;
-    // docs/internals/virtual-clock.md has the causes of the exceptions.
+    // stack/lib/clock/README.md has the causes of the exceptions.
     let (drawn, needed, exceptions) = if is_campaign() { (3400, 3000, 100) } else { (24, 20, 0) };
     let counts = compare(&plan, drawn);
     assert!(counts.values().sum::<u64>() >= needed, "too few cases ran in virtual time");

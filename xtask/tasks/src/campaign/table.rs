@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn the_manual_has_each_campaign_with_its_parts() {
-        let page = read("docs/internals/campaigns.md");
+        let page = read("xtask/README.md");
         let rows = page.lines().filter(|line| line.starts_with("| `") || line.starts_with("| **`"));
         let documented = Vec::from_iter(rows.map(|row| row.split('`').nth(1)));
 

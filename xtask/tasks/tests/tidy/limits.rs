@@ -1,4 +1,4 @@
-//! Each limit in `docs/reference/limits.md` and `docs/internals/limits.md` has the value that the code has.
+//! Each limit in `docs/reference/limits.md` and `xtask/tasks/tests/tidy/limits.md` has the value that the code has.
 //!
 //! The rule reads source text, because most of the constants are private. It checks some 90 limits that no other test compares.
 
@@ -6,7 +6,7 @@ use crate::workspace::{files, read};
 
 const MANUAL: &str = "docs/reference/limits.md";
 /// It has the limits that users do not meet, and names the constants of both pages.
-const INTERNALS: &str = "docs/internals/limits.md";
+const INTERNALS: &str = "xtask/tasks/tests/tidy/limits.md";
 
 #[test]
 fn the_documented_limits_are_those_of_the_code() {

@@ -44,7 +44,7 @@ fn links_between_documents_lead_somewhere() {
 
 #[test]
 fn each_page_is_in_an_index() {
-    let indexes = ["SUMMARY.md", "findings/README.md", "internals/README.md"];
+    let indexes = ["SUMMARY.md", "findings/README.md"];
     let mut listed = vec![Path::new("docs/SUMMARY.md").to_owned()];
     for index in indexes.map(|name| format!("docs/{name}")) {
         listed.extend(links(&read(&index)).map(|link| Path::new(&index).with_file_name(link)));

@@ -1,10 +1,10 @@
-"""Checks docs/internals/clients.md against the table of pairs and the installed drivers."""
+"""Checks lab/tests/peers/clients/power/README.md against the table of pairs and the installed drivers."""
 
 import re
 
 from bench import HERE
 
-PAGE = HERE.parents[4] / "docs/internals/clients.md"
+PAGE = HERE.parents[4] / "lab/tests/peers/clients/power/README.md"
 
 
 def rows(pairs):

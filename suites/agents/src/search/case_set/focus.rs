@@ -1,4 +1,4 @@
-//! Chooses the cases of a comparison by what reaches the change. See docs/internals/comparing-versions.md.
+//! Chooses the cases of a comparison by what reaches the change. See suites/agents/README.md.
 //!
 //! The set has each *variation*, such as a fault or an option, with several starts. A variation is first
 //! played only with the starts whose healthy runs came nearest to the change. These cases are its *probes*.
