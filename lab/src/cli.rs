@@ -31,7 +31,7 @@ Other programs:
 
 Some of these programs are packaged separately (docs/start/install.md).
 
-docs/start/which-command.md says which command answers which question.
+docs/README.md says which command answers which question.
 
 Exit codes: 0 success, 1 findings. For other codes, see `fencelab help COMMAND` and docs/reference/exit-codes.md.";
 

@@ -35,7 +35,7 @@ const STEPS: usize = 4;
 /// Options of `demo`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  fencelab demo\n  fencelab demo --keep demo\n\n\
-                        The demo exits with 0 only if it finds the bug in the sample agent. docs/start/demo.md describes the files.")]
+                        The demo exits with 0 only if it finds the bug in the sample agent. docs/README.md describes the files.")]
 pub(crate) struct DemoArgs {
     /// Work in this new or empty folder, and keep all files there, including the sample agents.
     ///

@@ -30,7 +30,7 @@ fn verifying() {
 
 #[test]
 fn demo() {
-    shell().follow("docs/start/demo.md");
+    shell().follow("docs/README.md");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Demos that end early. The test of `docs/start/demo.md` and the target `searches` run whole ones.
+//! Demos that end early. The test of `docs/README.md` and the target `searches` run whole ones.
 
 use std::fs::{self, File};
 use std::process::Stdio;
