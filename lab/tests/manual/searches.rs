@@ -22,7 +22,7 @@ fn hunting() {
 
 #[test]
 fn baselines() {
-    PageShell::start(&[]).in_demo_folder().follow("docs/regressions/baselines.md");
+    PageShell::start(&[]).in_demo_folder().follow("docs/regressions/README.md");
 }
 
 #[test]

@@ -53,7 +53,7 @@ pub(crate) struct SearchArgs {
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
     /// Test only the agents in a checkout that are affected by changes since this git revision
-    /// (docs/regressions/checkout.md).
+    /// (docs/regressions/README.md).
     ///
     /// As in a pull request, changes are counted from the merge base. Uncommitted and untracked files are included.
     #[arg(long, value_name = "REV")]
@@ -61,7 +61,7 @@ pub(crate) struct SearchArgs {
     /// Report only what differs from the agent at this git revision.
     ///
     /// To compare with another checkout or program, give a path that contains a slash. fencelab exits with 1 only
-    /// if something is worse (docs/regressions/against.md).
+    /// if something is worse (docs/regressions/README.md).
     #[arg(long, value_name = "REV|PATH", conflicts_with = "baseline")]
     pub(crate) against: Option<String>,
     /// With --against: also fail for changed lines that no case reached, and for differences that must be checked on hardware.
