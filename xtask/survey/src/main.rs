@@ -150,11 +150,17 @@ mod tests {
         let mut links = 0;
         for path in paths.filter(|path| path.extension().is_some_and(|it| it == "md")) {
             let page = std::fs::read_to_string(&path).unwrap();
-            for link in page.split("safety.md#bug-").skip(1) {
-                let number: usize = link.split(')').next().unwrap().parse().unwrap();
-                let mut names = bugs[number - 1].records.iter().flat_map(|record| &record.agent.names);
-                assert!(names.any(|name| page.contains(name)), "{}: renumber bug {number}", path.display());
-                links += 1;
+            for section in page.split("\n## ") {
+                for link in section.split("safety.md#bug-").skip(1) {
+                    let number: usize = link.split(')').next().unwrap().parse().unwrap();
+                    let mut names = bugs[number - 1].records.iter().flat_map(|record| &record.agent.names);
+                    assert!(
+                        names.any(|name| section.contains(name)),
+                        "{}: renumber bug {number}",
+                        path.display()
+                    );
+                    links += 1;
+                }
             }
         }
         assert!(links > 0);

@@ -129,7 +129,7 @@ pub(crate) fn findings(size: CampaignSize) -> anyhow::Result<()> {
     let mut test = test_with_newest("peers")?;
     test.args([
         "--",
-        size.choose("findings::", "findings::documented::newest::aws"),
+        size.choose("findings::", "findings::documented::newest::clouds::fence_aws"),
         "--include-ignored",
         "--skip=documented::debian::",
         "--test-threads=1",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::process::workspace;
 
 /// The first of these options that has a value tells apart the commands for one agent and action.
-const DETAILS: [&str; 7] = ["--fault", "--shape", "--call", "--login", "--property", "--option", "--plug"];
+const DETAILS: [&str; 7] = ["--fault", "--shape", "--call", "--login", "--option", "--plug", "--property"];
 
 /// Returns the commands of all pages in a folder, by names such as `http::fence_pve_list`.
 pub(super) fn commands_in(folder: &str) -> BTreeMap<String, String> {

@@ -8,20 +8,26 @@ pub(super) const FOLDER: &str = "docs/findings";
 findings! {
     #[cfg(test)]
 
-    absent_plug {
-        fence_emerson_off_no_false_off + reproducer
-        fence_ipdu_off_no_false_off + reproducer
-        fence_intelmodular_off_plugs_2 + reproducer
-        fence_cisco_mds_off_no_false_off + reproducer
-    }
-    answer_in_pieces {
-        fence_ilo_ssh_off_split_word_before
-        fence_ilo_mp_off_split_word_before
-    }
-    busy_is_final {
-        fence_ipmilan_status_error_node_busy_exchange_11 + reproducer
+    common {
+        fence_virsh_off_missing_as_off_0 + reproducer
+        fence_redfish_status_certificate_untrusted_ssl_insecure_0 + reproducer
+        fence_apc_status_ssh_0 + reproducer
+        fence_virsh_monitor_no_rights + reproducer
+        fence_redfish_status_address_ipv6 + reproducer
+        fence_apc_status_inet6_only + reproducer
+        fence_redfish_status_password_non_ascii + reproducer
+        fence_rhevm_status_password_non_ascii + reproducer
+        fence_cisco_ucs_status_password_quotes + reproducer
+        fence_virt_status_pacemaker_2_fixed_plug + reproducer
+        fence_lpar_validate_all_without_ip + reproducer
+        fence_zvmip_reboot_method_cycle + reproducer
+        fence_apc_status_variant_latin_1_banner + reproducer
+        fence_zvmip_off_close_control + reproducer
+        fence_eps_off_garble_1 + reproducer
     }
     consoles {
+        fence_ilo_ssh_off_split_word_before
+        fence_ilo_mp_off_split_word_before
         fence_apc_on_3_2 + reproducer
         fence_cdu_list + reproducer
         fence_cyberpower_ssh_off_plugs_24 + reproducer
@@ -30,31 +36,16 @@ findings! {
         fence_raritan_px3_off + reproducer
         fence_raritan_px3_list + reproducer
         fence_drac5_list_status + reproducer
-        fence_brocade_off_no_crash + reproducer
-        fence_sanbox2_off_no_crash + reproducer
-    }
-    cycle_unverified {
-        fence_ipmilan_reboot_not_done + reproducer
-    }
-    empty_answer_is_off {
-        fence_ipmilan_off_empty + reproducer
-        fence_idrac_off_short_0 + reproducer
-    }
-    endless_wait {
-        fence_redfish_status_drop_status
-    }
-    first_of_several {
-        fence_apc_snmp_off_no_false_off + reproducer
-        fence_tripplite_snmp_off_no_false_off + reproducer
-        fence_ipdu_off_no_false_off + reproducer
-        fence_eaton_snmp_off_right_plug + reproducer
-    }
-    flags {
-        fence_virsh_off_obeys_options + reproducer
-        fence_redfish_status_certificate_untrusted_ssl_insecure_0 + reproducer
-        fence_apc_status_obeys_options + reproducer
+        fence_brocade_off_99 + reproducer
+        fence_sanbox2_off_99 + reproducer
+        fence_virt_status_plug_absent + reproducer
+        fence_virt_off_drop_control
+        fence_zvmip_list_status_error_denied_status + reproducer
+        fence_zvmip_off_split_1
+        fence_zvmip_off_lnx3_lnx2 + reproducer
     }
     http {
+        fence_redfish_off_no_false_off + reproducer
         fence_cisco_ucs_off_state_unknown + reproducer
         fence_skalar_off_state_unknown + reproducer
         fence_vmware_rest_off_state_unknown + reproducer
@@ -74,59 +65,34 @@ findings! {
         fence_cisco_ucs_list + reproducer
         fence_eps_status + reproducer
         fence_ilo_status_split_word_before
-        fence_cisco_ucs_status_no_leak + reproducer
+        fence_cisco_ucs_status_verbose_1 + reproducer
+        fence_redfish_status_drop_status
+        fence_ilo2_on_others_state_nth_1
+        fence_ilo2_off_others_state_nth_1
     }
-    hypervisors {
-        fence_virt_status_plug_absent + reproducer
-        fence_virt_off_drop_control
-        fence_zvmip_list_status_error_denied_status + reproducer
-        fence_zvmip_off_split_1
-        fence_zvmip_off_lnx3_lnx2 + reproducer
-    }
-    ipv6 {
-        fence_redfish_status_address_ipv6 + reproducer
-        fence_apc_status_inet6_only + reproducer
-    }
-    last_of_several_systems {
-        fence_redfish_off_no_false_off + reproducer
-    }
-    list_status_traceback {
-        fence_cisco_mds_list_status_every_action + reproducer
-    }
-    monitor_without_rights {
-        fence_virsh_monitor_no_rights + reproducer
-    }
-    not_on_is_off {
+    ipmi_and_snmp {
         fence_apc_snmp_off_value_0 + reproducer
         fence_emerson_off_plug_absent + reproducer
         fence_ifmib_off_plug_absent + reproducer
         fence_cisco_mds_off_plug_absent + reproducer
         fence_eaton_snmp_off_longer_12 + reproducer
         fence_lindypdu_list_status_longer_1 + reproducer
-    }
-    password_in_arguments {
+        fence_emerson_off_1_1_3 + reproducer
+        fence_ipdu_off_25 + reproducer
+        fence_intelmodular_off_plugs_2 + reproducer
+        fence_cisco_mds_off_fc1_3 + reproducer
+        fence_apc_snmp_off_1_5_8 + reproducer
+        fence_tripplite_snmp_off_1_13_24 + reproducer
+        fence_ipdu_off_1_13_24 + reproducer
+        fence_eaton_snmp_off_1_13_24 + reproducer
+        fence_ipdu_off_3 + reproducer
+        fence_apc_snmp_off_snmp_sec_level_noauthnopriv + reproducer
+        fence_cisco_mds_list_status_fc1_3 + reproducer
+        fence_ipmilan_off_empty + reproducer
+        fence_idrac_off_short_0 + reproducer
+        fence_ipmilan_reboot_not_done + reproducer
+        fence_ipmilan_status_error_node_busy_exchange_11 + reproducer
         fence_ipmilan_off_no_leak + reproducer
-        fence_apc_snmp_off_no_leak + reproducer
-    }
-    passwords_and_calls {
-        fence_redfish_status_password_non_ascii + reproducer
-        fence_rhevm_status_password_non_ascii + reproducer
-        fence_cisco_ucs_status_password_quotes + reproducer
-        fence_virt_status_pacemaker_2_fixed_plug + reproducer
-        fence_lpar_validate_all_without_ip + reproducer
-        fence_zvmip_reboot_obeys_options + reproducer
-    }
-    threshold_for_outlet {
-        fence_ipdu_off_no_false_off + reproducer
-        fence_apc_snmp_off_no_false_off + reproducer
-    }
-    toggle {
-        fence_ilo2_on_others_state_nth_1
-        fence_ilo2_off_others_state_nth_1
-    }
-    tracebacks {
-        fence_apc_status_variant_latin_1_banner + reproducer
-        fence_zvmip_off_close_control + reproducer
-        fence_eps_off_garble_1 + reproducer
+        fence_apc_snmp_off_3 + reproducer
     }
 }
