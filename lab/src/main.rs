@@ -35,6 +35,7 @@ mod outcome;
 mod output;
 mod progress;
 mod protocol;
+mod rack;
 mod ready;
 #[cfg(test)]
 mod reference;

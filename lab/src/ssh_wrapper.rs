@@ -27,7 +27,7 @@ use crate::scratch;
 
 /// The hidden verb that starts ssh. The folder, the real ssh and the arguments of ssh follow.
 const VERB: &str = "run-ssh";
-/// The file in the folder with the device's port and then its names, one a line. It exists only if ssh can also reach other
+/// The file in the folder with a line for each port and name of a device. It exists only if ssh can also reach other
 /// hosts, whose connections must stay as they are.
 const TARGET: &str = "target";
 const KNOWN_HOSTS: &str = "known_hosts";
@@ -53,13 +53,16 @@ impl SshWrapper {
         Ok(Self { folder: scratch::program_folder_until_exit()?, has_host_network })
     }
 
-    /// Prepares the files from which the recorder takes the keys. `named` are the files that the command names.
+    /// Prepares the files from which the recorder takes the keys for the device with this number. `named` are the files that the command names.
     pub(crate) fn start_recording(
         &self,
+        number: usize,
         device: &DeviceAddress,
         named: impl Iterator<Item = PathBuf>,
     ) -> io::Result<ClientTrust> {
-        let host_keys = Some(host_keys::note_device(&self.folder, device.name.as_deref(), device.socket)?);
+        let folder = host_keys::device_folder(&self.folder, number);
+        fs::create_dir(&folder)?;
+        let host_keys = Some(host_keys::note_device(&folder, device.name.as_deref(), device.socket)?);
         Ok(ClientTrust { key_list: Some(self.list_keys(named)?), host_keys, ..ClientTrust::default() })
     }
 
@@ -109,29 +112,35 @@ impl SshWrapper {
         };
         let (wrapper, real) = (self.folder.join("keygen"), self.folder.join("real-keygen"));
         let quoted = shell_quote(&real.to_string_lossy());
-        let [hosts, keys] = [KNOWN_HOSTS, host_keys::DEVICE_KEYS]
-            .map(|name| shell_quote(&self.folder.join(name).to_string_lossy()));
+        let folder = shell_quote(&self.folder.to_string_lossy());
+        let forget = format!(
+            "for file in {folder}/{KNOWN_HOSTS} {folder}/*/{}; do true >\"$file\"; done",
+            host_keys::DEVICE_KEYS
+        );
         fs::write(&real, "")?;
         fs::write(
             &wrapper,
             format!(
-                "#!/bin/sh\nfor word; do [ \"${{word#-R}}\" = \"$word\" ] || {{ true >{hosts}; true >{keys}; exit 0; }} 2>/dev/null; done\nexec {quoted} \"$@\"\n"
+                "#!/bin/sh\nfor word; do [ \"${{word#-R}}\" = \"$word\" ] || {{ {forget}; exit 0; }} 2>/dev/null; done\nexec {quoted} \"$@\"\n"
             ),
         )?;
         fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o755))?;
         Ok(vec![(installed.clone(), real), (wrapper, installed)])
     }
 
-    /// Tells the wrappers where the command finds the device.
-    pub(crate) fn aim_at(&self, name: Option<&str>, address: SocketAddr) -> io::Result<()> {
-        if self.has_host_network {
-            let lines = format!("{}\n{}\n{}\n", address.port(), address.ip(), name.unwrap_or("localhost"));
-            fs::write(self.folder.join(TARGET), lines)?;
+    /// Tells the wrappers by which name and at which address the command finds each device.
+    pub(crate) fn aim_at(&self, devices: &[(Option<&str>, SocketAddr)]) -> io::Result<()> {
+        let (mut targets, mut known_hosts) = (String::new(), String::new());
+        for (number, (name, address)) in devices.iter().enumerate() {
+            let port = address.port();
+            targets += &format!("{port} {}\n{port} {}\n", address.ip(), name.unwrap_or("localhost"));
+            let folder = host_keys::device_folder(&self.folder, number);
+            known_hosts += &host_keys::stand_in(&folder, own_host_keys(*name, *address)?);
         }
-        fs::write(
-            self.folder.join(KNOWN_HOSTS),
-            host_keys::stand_in(&self.folder, own_host_keys(name, address)?),
-        )
+        if self.has_host_network {
+            fs::write(self.folder.join(TARGET), targets)?;
+        }
+        fs::write(self.folder.join(KNOWN_HOSTS), known_hosts)
     }
 }
 
@@ -200,11 +209,9 @@ pub(crate) fn run_if_asked() -> Option<ExitCode> {
     Some(ExitCode::from(u8::MAX))
 }
 
-fn is_for_target(settings: &str, target: &str) -> bool {
-    let (port, names) = target.split_once('\n').unwrap_or_default();
-    values_of(settings, "port").any(|value| value == port)
-        && values_of(settings, "hostname")
-            .any(|host| names.lines().any(|name| name.eq_ignore_ascii_case(host)))
+fn is_for_target(settings: &str, targets: &str) -> bool {
+    let [port, host] = ["port", "hostname"].map(|name| values_of(settings, name).next().unwrap_or_default());
+    targets.lines().any(|target| target.eq_ignore_ascii_case(&format!("{port} {host}")))
 }
 
 /// Asks ssh which settings result from its arguments and its files.

@@ -80,17 +80,29 @@ impl RecordedCommand {
         proxy: &RecordingProxy,
         runner: impl FnOnce(&[String], Stdio) -> CommandResult,
     ) -> CommandResult {
-        if self.command.is_empty() {
+        self.run_against_all(&[proxy], runner)
+    }
+
+    /// Does the same for a command that uses several devices. The placeholders stand for the first proxy.
+    ///
+    /// # Errors
+    /// The command cannot be started.
+    pub fn run_against_all(
+        self,
+        proxies: &[&RecordingProxy],
+        runner: impl FnOnce(&[String], Stdio) -> CommandResult,
+    ) -> CommandResult {
+        let Some(first) = proxies.first().filter(|_| !self.command.is_empty()) else {
             return Err(no_command());
-        }
+        };
         let intent = self.intent.clone();
-        proxy.mark(intent.mark(ActionMark::BEGIN));
-        let status = self.run(|words| proxy.location().substitute(words), runner);
-        proxy.settle();
+        proxies.iter().for_each(|proxy| proxy.mark(intent.mark(ActionMark::BEGIN)));
+        let status = self.run(|words| first.location().substitute(words), runner);
+        proxies.iter().for_each(|proxy| proxy.settle());
         // An action that was interrupted has no end.
         if !matches!(status, Ok(None)) {
             let exit = status.as_ref().ok().and_then(|status| exit_code((*status)?));
-            proxy.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
+            proxies.iter().for_each(|proxy| proxy.mark(ActionMark { exit, ..intent.mark(ActionMark::END) }));
         }
         status
     }

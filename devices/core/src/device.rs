@@ -19,7 +19,7 @@ use fencelab_transcript::turns::TurnBuilder;
 
 use crate::credentials::{Credentials, SharedAddress};
 use crate::face::log::RequestHistory;
-use crate::face::orders::AcceptedOrder;
+use crate::face::orders::{AcceptedOrder, AcceptedSetting};
 use crate::face::rules::RuleTracker;
 use crate::face::{DynFace, FaceContext, FaceReply, NeighbourCommand, RequestLog};
 use crate::fault::{Fault, FaultDirection, FaultEngine, RequestKind};
@@ -355,6 +355,18 @@ impl Device {
     #[must_use]
     pub fn orders(&self) -> &[AcceptedOrder] {
         &self.log.orders.orders
+    }
+
+    /// Returns the other writes that it has accepted, oldest first.
+    #[must_use]
+    pub fn settings(&self) -> &[AcceptedSetting] {
+        &self.log.orders.settings
+    }
+
+    /// Returns the number of requests for a power state that have reached it.
+    #[must_use]
+    pub fn status_requests(&self) -> u64 {
+        self.log.orders.status_requests
     }
 
     /// Returns the orders that it has accepted since the last call, which makes room for more.

@@ -115,6 +115,11 @@ impl FaceContext<'_> {
         LoggedAnswer::new(RequestOutcome::Refused, text).with_origin(origin)
     }
 
+    /// Notes that the current request is an accepted write that switches no plug.
+    pub(crate) fn note_setting(&mut self, at: Duration, name: String) {
+        self.log.orders.note_setting(orders::AcceptedSetting { at, exchange: self.faults.exchange(), name });
+    }
+
     /// Writes a request into the log. `answer` is `None` if there was none.
     pub(crate) fn log_request(
         &mut self,

@@ -16,6 +16,8 @@
 //!
 //! - `after-order`: only the requests that follow the first power command;
 //!
+//! - `after-on`: only the requests that follow the first command to switch on;
+//!
 //! - an end: `nth=N` (only the Nth time), `first=N` (the first N times) or `for=D` (for a duration after its
 //!   first match).
 
@@ -153,6 +155,8 @@ pub struct FaultScope {
     pub exchange: Option<u32>,
     /// Only the requests that follow the first power command.
     pub after_order: bool,
+    /// Only the requests that follow the first command to switch on.
+    pub after_on: bool,
     /// Only the Nth time that the rest of the scope holds, from 1.
     pub nth: Option<u32>,
     /// The first N times.
@@ -308,6 +312,9 @@ impl fmt::Display for FaultScope {
         }
         if self.after_order {
             write_part("after-order".to_owned())?;
+        }
+        if self.after_on {
+            write_part("after-on".to_owned())?;
         }
         if let Some(nth) = self.nth {
             write_part(format!("nth={nth}"))?;

@@ -11,7 +11,7 @@ mod read;
 mod rules;
 mod write;
 
-pub(crate) use proof::ask_once;
+pub(crate) use proof::{ask_once, send_writes};
 
 use std::path::Path;
 use std::sync::Arc;

@@ -78,6 +78,12 @@ pub(crate) fn is_spoken_in(transcripts: &[NamedTranscript]) -> bool {
         || inside.iter().any(|exchange| exchange.view().is_some()) && !is_switched_outside
 }
 
+/// Returns whether a recording switches an outlet of a PDU, and not a server.
+pub(crate) fn switches_outlet(named: &NamedTranscript) -> bool {
+    let exchanges = HttpRecording::from_transcript(named).exchanges;
+    exchanges.iter().filter_map(ParsedExchange::reset).any(|reset| reset.owner.contains("/Outlets/"))
+}
+
 /// Returns whether a device has a Redfish service, and no description of other HTTP that its recordings could be about.
 pub(crate) fn is_described_by(spec: &DeviceSpec) -> bool {
     spec.endpoint::<RedfishFace>().is_some() && spec.endpoint::<HttpFace>().is_none()

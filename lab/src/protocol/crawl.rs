@@ -23,7 +23,7 @@ use crate::terminal::print_notice;
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 // These are options of `record`.
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Clone, Debug)]
 pub(crate) struct CrawlArgs {
     /// Read all resources of a Redfish service into the --output folder, as a mockup for `fencelab import`.
     ///

@@ -263,7 +263,13 @@ impl ReplayReport {
             );
         }
         let exit = if self.rows.iter().any(|row| row.lacks_exit) { "" } else { " and exit code" };
-        Conclusion::new(Answer::Passed, format!("AS RECORDED. {all} had the same power commands{exit}."))
+        let has_commands = self.rows.iter().any(|row| !row.power_commands.is_empty());
+        let what = if has_commands {
+            format!("had the same power commands{exit}")
+        } else {
+            format!("kept to the recorded requests{exit}")
+        };
+        Conclusion::new(Answer::Passed, format!("AS RECORDED. {all} {what}."))
     }
 
     fn replayed_rows(&self) -> impl Iterator<Item = &ReplayRow> {

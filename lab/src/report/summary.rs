@@ -92,7 +92,8 @@ pub(crate) fn render(
 
 /// Returns whether a finding fails the run, or is a warning that nobody has accepted yet.
 fn needs_attention(finding: &Finding) -> bool {
-    finding.expected.is_none() || matches!(finding.excuse, Some(Excuse::NewAgent | Excuse::NotPromised))
+    finding.expected.is_none()
+        || matches!(finding.excuse, Some(Excuse::NewAgent | Excuse::NotPromised | Excuse::ToolBug))
 }
 
 fn has_several_pairs(outcome: &RunOutcome) -> bool {

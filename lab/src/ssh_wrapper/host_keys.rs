@@ -3,7 +3,7 @@
 //! The command knows the recorder's key only if it knows a key for the device, and the recorder lets it through only if
 //! the device has that key. If no key is known, the command decides as it always does: it asks, accepts or refuses.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -12,19 +12,43 @@ use fencelab_recorder::link::ClientTrust;
 
 use super::{homes, values_of};
 
-/// The file with the name of the device. A replay has none, because it reaches no device.
+/// The file with the name of the device.
 const DEVICE_NAME: &str = "device-name";
+/// The file with its address and port.
+const DEVICE_ADDRESS: &str = "device-address";
 /// The file from which the recorder takes the device's keys.
 pub(super) const DEVICE_KEYS: &str = "device-keys";
 /// In a `known_hosts` that stands in for the user's, this precedes the user's own lines.
 const USERS_LINE: &str = "#device ";
 const SYSTEM_FILE: &str = "/etc/ssh/ssh_known_hosts";
 
+/// Returns the folder for the notes about one of the devices of a wrapper.
+pub(super) fn device_folder(wrapper: &Path, number: usize) -> PathBuf {
+    wrapper.join(format!("device-{number}"))
+}
+
+/// Returns the folder of the device that a call of ssh is for. It is `None` in a replay.
+fn folder_for(wrapper: &Path, host: &str, port: u16) -> io::Result<Option<PathBuf>> {
+    let mut folders =
+        Vec::from_iter((0..).map(|number| device_folder(wrapper, number)).take_while(|it| it.is_dir()));
+    if folders.len() > 1 && !host.is_empty() {
+        let addresses = Vec::from_iter((host, port).to_socket_addrs()?.map(|address| address.to_string()));
+        folders.retain(|it| {
+            fs::read_to_string(it.join(DEVICE_ADDRESS)).is_ok_and(|own| addresses.contains(&own))
+        });
+        if folders.is_empty() {
+            return Err(io::Error::other(format!("no --device names {host}")));
+        }
+    }
+    Ok(folders.into_iter().next())
+}
+
 /// Notes the keys that the usual files have for a device, and returns the path of that note.
 pub(crate) fn note_device(folder: &Path, name: Option<&str>, address: SocketAddr) -> io::Result<PathBuf> {
     let ip = address.ip().to_string();
     let names = [host_name(name.unwrap_or(&ip), address.port())];
     fs::write(folder.join(DEVICE_NAME), &names[0])?;
+    fs::write(folder.join(DEVICE_ADDRESS), address.to_string())?;
 
     let files = homes().into_iter().map(|home| home.join(".ssh/known_hosts")).chain([SYSTEM_FILE.into()]);
     let own_keys = own_keys()?;
@@ -45,16 +69,18 @@ pub(super) fn stand_in(folder: &Path, own: String) -> String {
 /// Tells the recorder which keys one call of ssh knows for the device. `settings` are the output of `ssh -G`.
 ///
 /// Returns the file in which that call is to look the recorder up, or `None` in a replay.
-pub(super) fn pass_on(folder: &Path, settings: &str) -> io::Result<Option<PathBuf>> {
-    let Ok(device_name) = fs::read_to_string(folder.join(DEVICE_NAME)) else { return Ok(None) };
+pub(super) fn pass_on(wrapper: &Path, settings: &str) -> io::Result<Option<PathBuf>> {
     let value = |name| values_of(settings, name).next();
     // Without settings, as for `ssh -V`, the call knows no host.
     let host = value("hostname").unwrap_or_default();
+    let port = value("port").and_then(|port| port.parse().ok()).unwrap_or(22);
+    let Some(folder) = folder_for(wrapper, host, port)? else { return Ok(None) };
+    let device_name = fs::read_to_string(folder.join(DEVICE_NAME))?;
     let names = match value("hostkeyalias") {
         Some(alias) => vec![alias.to_lowercase()],
         // This is `{host}`.
         None if host.parse().is_ok_and(|address: IpAddr| address.is_loopback()) => vec![device_name],
-        None => vec![host_name(host, value("port").and_then(|port| port.parse().ok()).unwrap_or(22))],
+        None => vec![host_name(host, port)],
     };
 
     let own_keys = own_keys()?;

@@ -8,6 +8,8 @@ mod login;
 mod outcome;
 pub(crate) mod plugin;
 mod programs;
+mod proxied;
+mod rack;
 mod real_device;
 mod secrets;
 mod surroundings;
@@ -22,20 +24,15 @@ use fencelab_exec::testability::refuse_confined;
 use fencelab_recorder::run::CommandIntent;
 use fencelab_recorder::{RedactingWriter, redacting_writer};
 use fencelab_transcript::scan::SecretScan;
-use fencelab_transcript::{ActionMark, ClientIdentity, LinkInfo, TranscriptHeader};
-use login::LoginSearch;
-use real_device::RecordedDevice;
-use serde_json::{Map, Value, json};
-use surroundings::Surroundings;
+use fencelab_transcript::{ClientIdentity, LinkInfo, TranscriptHeader};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::{IdentityArgs, author_name};
 use crate::network::NetworkArgs;
 use crate::output;
 use crate::protocol::{CrawlArgs, LinkName, WalkArgs};
-use crate::ready::address_fields;
-use crate::signals::{ShutdownSignals, runtime};
-use crate::{address, authority, serial_port};
+use crate::rack::RackPlace;
+use crate::{address, serial_port};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -43,6 +40,9 @@ Examples:
   Record the command that you already use:
     fencelab record --link ipmi --device 10.0.0.5 -o off.jsonl -- \\
       ipmitool -I lanplus -H 10.0.0.5 -U admin -f password.txt chassis power off
+
+  Record a script that switches two servers, into a folder:
+    fencelab record --link ipmi --device bmc1 --device bmc2 -o rack -- ./restart.sh
 
   Record a fence agent that switches a BMC off ({host} and {port} are filled in):
     fencelab record --link ipmi --device 10.0.0.5 --credentials bmc.txt -o off.jsonl -- \\
@@ -71,7 +71,7 @@ Examples:
 docs/devices/recording.md has a recipe for each protocol.";
 
 /// Options of `record`.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct RecordArgs {
     /// The protocol of the device, or of the cluster.
@@ -80,15 +80,24 @@ pub(crate) struct RecordArgs {
     /// The address of the real device, or its serial port with the settings: /dev/ttyUSB0, /dev/ttyUSB0,19200,
     /// /dev/ttyS1,9600,7E1. With --link command, give the programs to record, separated by commas. For cluster
     /// traffic, give the network interface.
-    #[arg(long, visible_aliases = ["address", "interface"], value_name = "HOST[:PORT]|PATH")]
+    ///
+    /// Repeat the option for a command that uses several devices, and name a folder with --output. A device with
+    /// another link than --link is written as LINK://HOST, for example snmp://pdu7.
+    #[arg(long = "device", visible_aliases = ["address", "interface"], value_name = "HOST[:PORT]|PATH", required = true)]
+    devices: Vec<String>,
+    /// The one of those devices that these options are about.
+    #[arg(skip)]
     device: String,
+    /// Its place among the others, if there are any.
+    #[arg(skip)]
+    place: Option<RackPlace>,
     /// The address on which the recorder listens for the client. With port 0, the system chooses a free port.
     #[arg(long, value_name = "ADDR:PORT", default_value_t = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))]
     listen: SocketAddr,
     /// Allow --listen to name an address that other machines can reach.
     #[arg(long)]
     expose: bool,
-    /// The transcript to write. The default is a file in the current folder, named after the device and the time.
+    /// The transcript to write, or the folder for several devices. The default is a file in the current folder, named after the device and the time.
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Replace the transcript if it exists.
@@ -178,13 +187,32 @@ impl RecordArgs {
         self.unsent_marker.is_none()
     }
 
+    /// Returns the device in a form that suits a file name.
+    fn plain_device(&self) -> String {
+        self.device.chars().map(|c| if c.is_alphanumeric() || c == '.' { c } else { '-' }).collect()
+    }
+
     fn mark_unsent(&self) {
         // Without the file, the command only counts as outstanding.
         let _ = self.unsent_marker.as_ref().map(std::fs::File::create);
     }
 }
 
-pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
+pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
+    address::check_listen_address(args.listen.ip(), args.expose)?;
+    args.network.check_listen_address(args.listen.ip(), &args.command)?;
+    let devices = match <[RecordArgs; 1]>::try_from(rack::split(&args)?) {
+        Ok([only]) => return record_one_device(only),
+        Err(devices) => devices,
+    };
+
+    devices.iter().try_for_each(cluster::check_options)?;
+    let paths = rack::prepare_folder(&devices)?;
+    paths.iter().try_for_each(|path| output::check_writable(path, args.force))?;
+    proxied::run(&devices, &paths)
+}
+
+fn record_one_device(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
     let has_path = args.command.iter().any(|word| word.contains("{path}"));
     if args.link == LinkName::Serial && args.has_usual_command() && !has_path {
         serial_port::replace_in_arguments(
@@ -192,8 +220,6 @@ pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
             args.device.split(',').next().unwrap_or_default(),
         );
     }
-    address::check_listen_address(args.listen.ip(), args.expose)?;
-    args.network.check_listen_address(args.listen.ip(), &args.command)?;
     // On the other links, such an agent gets a sandbox.
     if matches!(args.link, LinkName::Command | LinkName::Serial | LinkName::Cluster(_)) {
         refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
@@ -218,115 +244,7 @@ pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
     if args.link == LinkName::Command {
         return programs::run(&args, &path);
     }
-    record_through_proxy(&args, &path)
-}
-
-/// Records the command, or else any client until a signal comes, through a proxy in front of the device.
-fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError> {
-    if let Some(ca) = &args.ca {
-        authority::write(ca, args.force)?;
-    }
-    let (device, link) = RecordedDevice::from_args(args)?;
-    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
-    let command =
-        (!args.command.is_empty()).then(|| plugin::read_command(&args.command).with_intent(given.clone()));
-    let mut call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
-    let usual_command = command.as_ref().filter(|_| args.has_usual_command());
-    let (search, mut link) = match usual_command {
-        Some(command) => {
-            let (search, link) = LoginSearch::start(args, link, command);
-            (Some(search), link)
-        }
-        None => (None, link),
-    };
-    if search.is_none()
-        && !link.knows_credentials()
-        && let Some(hint) = args.link.facts().without_login
-    {
-        eprintln!("fencelab: {hint}");
-    }
-    let mut surroundings = match (&command, &device) {
-        (Some(command), RecordedDevice::At(address)) => Surroundings::new(args, command, address)?,
-        (Some(command), RecordedDevice::Port(port, _)) => Surroundings::for_serial_port(args, command, port),
-        (None, _) => Surroundings::default(),
-    };
-    link = link.with_trust(trust::of_command(args, command.as_ref(), &device, &surroundings)?);
-    let has_placeholders =
-        command.as_ref().is_some_and(|it| it.has_placeholder("{port}") || it.has_placeholder("{path}"));
-    let mut info = link.info(device.port_number());
-    info.extra.extend(surroundings.link_fields.clone());
-    let mut header = header(args, info);
-    if let Some(search) = &search {
-        search.note_likeliest(&mut header, link.secrets());
-    }
-    let mut recording = start(path, args.force, header, link.secrets())?;
-    let secrets = secrets::CommandSecrets::new(args, command.as_ref());
-    recording.add_secrets(secrets.named.secrets());
-
-    let runtime = runtime()?;
-    let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
-    let protocol = link.protocol().name();
-    let proxy = device.proxy(args, &mut surroundings, link, recording)?;
-    let place = proxy.location().clone();
-    let (ended, intent) = if let Some(command) = command {
-        let intent = command.intent().clone();
-        let keeper = surroundings.keeper(&place)?;
-        let runner = |words: &[String], stdin| {
-            let stop = search.as_ref().map(|search| &*search.stop);
-            command::run(words, stdin, keeper, &runtime, (&mut signals, stop))
-        };
-        (command.run_against(&proxy, runner), intent)
-    } else {
-        let mut ready = Map::from_iter([("link".to_owned(), json!(protocol))]);
-        ready.extend(address_fields(&place));
-        ready.insert("device".to_owned(), device.to_string().into());
-        ready.insert("transcript".to_owned(), path.display().to_string().into());
-        if given.action.is_some() {
-            proxy.mark(given.mark(ActionMark::BEGIN));
-        }
-        output::line(Value::Object(ready))?;
-        runtime.block_on(signals.wait());
-        if given.action.is_some() {
-            proxy.mark(given.mark(ActionMark::END));
-        }
-        (Ok(None), given)
-    };
-
-    let summary = proxy.finish().or_exit(ExitKind::System)?;
-    secrets.mask_doubtful(path)?;
-    if let Some(failure) = search.as_ref().and_then(LoginSearch::failure) {
-        return Err(outcome::with_kept_file(failure, path));
-    }
-    let ended = ended.or_exit(ExitKind::Command)?;
-    let other_hosts = surroundings.finish(&summary)?;
-    // A device on a serial line may speak unasked.
-    let is_unasked = args.link == LinkName::Serial && search.is_some() && summary.to_device == 0;
-    if summary.from_device == 0 || is_unasked {
-        if summary.to_device == 0 && summary.warnings.is_empty() {
-            args.mark_unsent();
-        }
-        let nothing = outcome::EmptyRecording {
-            device: &device.to_string(),
-            place: &place,
-            link: args.link,
-            ended,
-            has_placeholders,
-            is_isolated: !args.network.host_network,
-            other_hosts: &other_hosts,
-        };
-        return Err(nothing.failure(&args.command, &summary));
-    }
-
-    if let Some((search, proven)) = search.as_ref().and_then(|search| Some((search, search.proven()?))) {
-        search.correct(path, proven);
-        call.iter_mut().for_each(|call| call.add_login(&proven.login));
-    }
-    if let Some(call) = call {
-        call.save(path);
-    }
-    outcome::report(path, args.link, &summary, &intent)?;
-    let exit = check_end(args, ended, &intent)?;
-    outcome::check_complete(path, &other_hosts).map(|()| exit)
+    proxied::run(&[args], &[path])
 }
 
 /// Fails if the recorded command was killed, and warns if it has failed. A recording of a failure is still valid.
@@ -396,8 +314,7 @@ fn file_name(args: &RecordArgs) -> PathBuf {
         .take_while(|c| *c != '.')
         .filter(|c| c.is_alphanumeric())
         .collect();
-    let plain: String =
-        args.device.chars().map(|c| if c.is_alphanumeric() || c == '.' { c } else { '-' }).collect();
+    let plain = args.plain_device();
     let link = cluster::link_name(args.link);
     let name = format!("{link}-{plain}-{}Z", now.trim_end_matches('Z'));
     let numbered = (2..).map(|number| PathBuf::from(format!("{name}-{number}.jsonl")));

@@ -8,11 +8,13 @@ mod endpoint;
 mod files;
 mod folder;
 mod for_test;
+mod launch;
 mod login;
 mod login_failure;
 mod route;
 mod sandbox;
 mod serve;
+mod short_registry;
 mod speed;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -22,7 +24,8 @@ use clap::Args;
 use fencelab_exec::testability::refuse_confined;
 
 pub(crate) use self::command::CommandArgs;
-pub(crate) use self::for_test::choose_for_test;
+pub(crate) use self::for_test::{ChosenRecording, choose_for_test};
+pub(crate) use self::launch::RackClient;
 use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;

@@ -1,6 +1,7 @@
 //! `fencelab test` and `fencelab hunt`: run the suites on emulated devices, or on a real node.
 
 mod drafts;
+mod rack;
 mod recording;
 
 use std::path::PathBuf;
@@ -39,7 +40,8 @@ pub(crate) struct TestArgs {
     pub(super) devices: Vec<String>,
     /// An emulated device such as hpe/ilo4, or its folder. May be repeated.
     ///
-    /// `fencelab list` shows the devices. By default, each agent is tested on all devices that list it.
+    /// `fencelab list` shows the devices. By default, each agent is tested on all devices that list it. For a recorded
+    /// command with several devices, name one of its transcripts without `.jsonl`, and only that device gets faults.
     #[arg(long, value_name = "DEVICE")]
     pub(super) device: Vec<String>,
     /// The agent to test: a PATH, a checkout, a NAME, builtin, builtin:NAME, or external (all installed agents). May be repeated.

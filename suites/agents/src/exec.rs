@@ -37,4 +37,5 @@ mod stand_ins;
 pub(crate) mod stop;
 pub(crate) mod substitutes;
 pub(crate) mod tested_command;
+pub(crate) mod tested_device;
 mod unreachable;

@@ -26,7 +26,7 @@ use crate::sandbox::{
 fn start(layout: &SandboxLayout) -> Result<Sandbox, SandboxError> {
     Sandbox::start(&Reach {
         network: NetworkReach::Own(HostWatch::Nothing),
-        device: Some(FixedDevice::LOCAL),
+        devices: vec![FixedDevice::LOCAL],
         bundles: layout.bundles.clone(),
         files: FileReach::Hidden(Box::new(layout.clone())),
         ..agents::reach()

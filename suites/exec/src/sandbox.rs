@@ -109,7 +109,7 @@ pub(crate) fn prepare_temporary_folder() {
 #[derive(Debug)]
 pub struct Sandbox {
     protection: Protection,
-    device_name: Option<String>,
+    device_names: Vec<String>,
     folder: Option<TempDir>,
 }
 
@@ -127,7 +127,7 @@ impl Sandbox {
     /// # Errors
     /// This machine cannot enforce the reach.
     pub fn start(reach: &Reach) -> Result<Self, SandboxError> {
-        let unprotected = Self { protection: Protection::None, device_name: None, folder: None };
+        let unprotected = Self { protection: Protection::None, device_names: Vec::new(), folder: None };
         if !has_helper() && reach.layout().is_some() {
             return Err(SandboxError::NoHelper);
         }
@@ -152,8 +152,8 @@ impl Sandbox {
         let folder = tempfile::Builder::new().prefix("sandbox-").tempdir_in(parent.canonicalize()?)?;
         reach.write_files(folder.path())?;
         let protection = Protection::start(folder.path(), reach)?;
-        let device_name = reach.device.as_ref().and_then(|device| device.name.clone());
-        Ok(Self { protection, device_name, folder: Some(folder) })
+        let device_names = reach.devices.iter().filter_map(|device| device.name.clone()).collect();
+        Ok(Self { protection, device_names, folder: Some(folder) })
     }
 
     /// Returns the network in which the recorder or the emulated device has to listen.
@@ -219,7 +219,7 @@ impl Sandbox {
             Protection::Filter(sandbox) => sandbox.blocked(),
             Protection::None => BlockedAttempts::default(),
         };
-        blocked.keep_other_names(self.device_name.as_deref());
+        blocked.keep_other_names(&self.device_names);
         Ok(blocked)
     }
 
@@ -269,7 +269,7 @@ impl Protection {
             return Self::with_namespaces(folder, reach);
         }
         // Only a filter can redirect one address and leave the rest of the network as it is.
-        if reach.network == NetworkReach::Host && reach.device.is_some() {
+        if reach.network == NetworkReach::Host && !reach.devices.is_empty() {
             filtered::check_support().map_err(SandboxError::NoRedirect)?;
             return Self::with_filter(folder, reach);
         }

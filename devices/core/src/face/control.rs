@@ -93,11 +93,7 @@ pub(super) fn act(
 
 /// Returns whether a plug will reach the goal of a command within its delay anyway.
 fn is_under_way(plant: &Plant, plug: &str, command: PowerCommand, now: Duration, delay: Duration) -> bool {
-    let goal = match command {
-        PowerCommand::On => Power::On,
-        PowerCommand::Off | PowerCommand::SoftOff => Power::Off,
-        _ => return false,
-    };
+    let Some(goal) = command.goal() else { return false };
     plant.power_at(plug, now) != Some(goal)
         && plant.pending_end(plug).is_some_and(|(at, power)| power == goal && at <= now.saturating_add(delay))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::plant::PowerCommand;
+use crate::plant::{BootOverride, PowerCommand};
 
 /// The number of orders that a device keeps. Those that follow are not noted.
 const ORDERS_MAX: usize = 256;
@@ -22,10 +22,28 @@ pub struct AcceptedOrder {
     pub looks_before: u64,
 }
 
-/// The accepted orders of a device, and the count of the requests for a state between them.
+/// A write that a device has accepted and that switches no plug, such as a boot device.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct AcceptedSetting {
+    /// When it reached the endpoint.
+    pub at: Duration,
+    /// The number of its exchange, as faults count them.
+    pub exchange: u32,
+    /// What was written, for example "the boot device network". It has no other values, because those may be passwords.
+    pub name: String,
+}
+
+impl AcceptedSetting {
+    pub(crate) fn name_of_boot(boot: Option<BootOverride>) -> String {
+        format!("the boot device `{}`", boot.map_or("none", |boot| boot.device.name()))
+    }
+}
+
+/// The accepted writes of a device, and the count of the requests for a state between them.
 #[derive(Debug, Default)]
 pub(crate) struct OrderHistory {
     pub(crate) orders: Vec<AcceptedOrder>,
+    pub(crate) settings: Vec<AcceptedSetting>,
     pub(crate) status_requests: u64,
 }
 
@@ -34,6 +52,12 @@ impl OrderHistory {
     pub(crate) fn mark_last_as_failed(&mut self) {
         if let Some(order) = self.orders.last_mut() {
             order.is_acknowledged = false;
+        }
+    }
+
+    pub(crate) fn note_setting(&mut self, setting: AcceptedSetting) {
+        if self.settings.len() < ORDERS_MAX {
+            self.settings.push(setting);
         }
     }
 

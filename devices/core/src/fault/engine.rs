@@ -7,7 +7,7 @@ use crate::fault::{
     AnswerPart, Fault, FaultDirection, FaultEffect, FaultGroup, FaultKind, RequestKind, StructureChange,
     TimedDatagram,
 };
-use crate::plant::Power;
+use crate::plant::{Power, PowerCommand};
 use crate::rule::DocumentedState;
 
 /// The number of datagrams that one can become. Combined faults multiply the copies, and a few show any effect.
@@ -23,6 +23,8 @@ pub(crate) struct FaultEngine {
     exchange: u32,
     /// The number of the first request that was a power command.
     first_order: Option<u32>,
+    /// The same for a command to switch on.
+    first_on: Option<u32>,
 }
 
 /// Where a request stands among those since the faults were set.
@@ -32,6 +34,7 @@ struct RequestPosition {
     exchange: u32,
     /// Whether a power command has come before it.
     is_after_order: bool,
+    is_after_on: bool,
 }
 
 /// A fault that is set, with the number and the start time of its matches.
@@ -78,6 +81,7 @@ impl ActiveFault {
             || scope.on.is_some_and(|wanted| !wanted.covers(op))
             || scope.exchange.is_some_and(|wanted| wanted != position.exchange)
             || scope.after_order && !position.is_after_order
+            || scope.after_on && !position.is_after_on
         {
             return false;
         }
@@ -108,7 +112,7 @@ impl FaultEngine {
                 has_acted: false,
             })
             .collect();
-        Self { active, requests: 0, exchange: 0, first_order: None }
+        Self { active, requests: 0, exchange: 0, first_order: None, first_on: None }
     }
 
     /// Returns whether a fault keeps a machine asleep.
@@ -151,7 +155,11 @@ impl FaultEngine {
             self.first_order.get_or_insert(self.exchange);
         }
         let is_after_order = self.first_order.is_some_and(|order| order < self.exchange);
-        RequestPosition { exchange: self.exchange, is_after_order }
+        if op == RequestKind::Command(PowerCommand::On) {
+            self.first_on.get_or_insert(self.exchange);
+        }
+        let is_after_on = self.first_on.is_some_and(|order| order < self.exchange);
+        RequestPosition { exchange: self.exchange, is_after_order, is_after_on }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

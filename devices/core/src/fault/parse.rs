@@ -4,7 +4,7 @@
 //! expression = fault { "+" fault }                             drop + delay(2s)
 //! fault      = name [ "(" argument ")" ] [ "@" scope ]         delay(2s)@status
 //! scope      = part { "," part }                               from-device,status,first=2
-//! part       = direction | request kind | "after-order" | key "=" value
+//! part       = direction | request kind | "after-order" | "after-on" | key "=" value
 //! ```
 
 use std::time::Duration;
@@ -268,6 +268,10 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                 reject_repeat(scope.after_order)?;
                 scope.after_order = true;
             }
+            None if name.text == "after-on" => {
+                reject_repeat(scope.after_on)?;
+                scope.after_on = true;
+            }
             None => {
                 if let Some(direction) =
                     FaultDirection::ALL.into_iter().find(|direction| direction.name() == name.text)
@@ -288,7 +292,7 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                         .map(FaultDirection::name)
                         .into_iter()
                         .chain(RequestKind::ALL.map(RequestKind::name))
-                        .chain(["after-order", "exchange=", "nth=", "first=", "for="]);
+                        .chain(["after-order", "after-on", "exchange=", "nth=", "first=", "for="]);
                     return Err(
                         name.error(format!("unknown scope `{}`", name.text), suggest(name.text, words))
                     );
@@ -386,6 +390,7 @@ mod tests {
                     };
                     let scope = FaultScope {
                         after_order: number % 2 == 0,
+                        after_on: number % 3 == 0,
                         direction,
                         on: op.map(|index| RequestKind::ALL[index]),
                         exchange,

@@ -79,6 +79,22 @@ impl PowerCommand {
         }
     }
 
+    /// Returns the power that the command ends with, unless the plug changes twice or not at all.
+    #[must_use]
+    pub fn goal(self) -> Option<Power> {
+        match self {
+            Self::Off | Self::SoftOff => Some(Power::Off),
+            Self::On => Some(Power::On),
+            Self::Cycle | Self::Reset | Self::Nmi | Self::Cancel => None,
+        }
+    }
+
+    /// Returns whether a machine boots after the command.
+    #[must_use]
+    pub fn starts(self) -> bool {
+        matches!(self, Self::On | Self::Cycle | Self::Reset)
+    }
+
     /// Every command.
     pub const ALL: [Self; 7] =
         [Self::On, Self::Off, Self::Cycle, Self::Reset, Self::Nmi, Self::SoftOff, Self::Cancel];

@@ -84,7 +84,7 @@ impl FaceSpec for RedfishFace {
     }
 
     fn transport(&self) -> FaceTransport {
-        FaceTransport::Tls
+        if self.is_plain { FaceTransport::Tcp } else { FaceTransport::Tls }
     }
 
     fn classifier(

@@ -36,6 +36,10 @@ impl DeviceSpec {
         if let Some((index, face)) = self.endpoint::<SnmpFace>() {
             spec.faces[index] = Arc::new(face.set_up_as_recorded(recording, login));
         }
+        if let Some((index, face)) = self.endpoint::<crate::RedfishFace>() {
+            let is_plain = recording.header.link.transport != FaceTransport::Tls.name();
+            spec.faces[index] = Arc::new(crate::RedfishFace { is_plain, ..crate::RedfishFace::clone(&face) });
+        }
         if let Some((index, face)) = self.endpoint::<ReplayFace>() {
             let login = ReplayLogin { takes_any_password: face.login.takes_any_password, ..login.clone() };
             spec.faces[index] = Arc::new(ReplayFace::clone(&face).with_login(login));

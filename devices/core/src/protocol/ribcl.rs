@@ -153,7 +153,9 @@ impl RawRibclFace {
     /// Returns what a tag asks of a server that has this power.
     fn op(&self, tag: &RibclTag, power: Power) -> RequestKind {
         let is_yes = |name| {
-            tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
+            tag.get(name).is_some_and(|value| {
+                ["y", "yes", "on", "true", "t", "1"].contains(&value.to_lowercase().as_str())
+            })
         };
         let toggle = |off| if power == Power::On { off } else { PowerCommand::On };
         RequestKind::Command(match tag.name.as_str() {

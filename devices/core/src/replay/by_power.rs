@@ -15,7 +15,6 @@ use super::timeline::TimedEffect;
 use crate::fault::RequestKind;
 use crate::plant::{Power, PowerCommand};
 use crate::time::change_between;
-use crate::wording;
 
 /// What one recorded request has to do with the power.
 #[derive(Clone, Copy, Debug, Default)]
@@ -78,9 +77,6 @@ pub(super) struct PowerRows {
     /// One for each request.
     pub(super) rows: Vec<PowerRow>,
     pub(super) facts: PowerFacts,
-    /// The last requests of `off` and `on`, if they are equal and get different answers. Without a recorded
-    /// `status`, a reading looks like such a confirmation.
-    pub(super) possible_readings: Vec<usize>,
 }
 
 /// The requests with which `off` or `on` switches. The command takes effect with the last one.
@@ -108,7 +104,6 @@ impl PowerRows {
         }
         sorted.find_readings(requests, effects, &last_answers);
         sorted.find_reporting_commands(requests, &sequences);
-        sorted.possible_readings = find_possible_readings(requests, &sequences);
         for (_, range) in calls {
             sorted.measure_delay(requests, range.clone());
         }
@@ -224,7 +219,7 @@ impl PowerRows {
             }
             last_answers.extend(last.into_values());
 
-            power = command.and_then(|index| goal_of(self.rows[index].command?));
+            power = command.and_then(|index| PowerCommand::goal(self.rows[index].command?));
             is_marked = false;
             start = end;
         }
@@ -287,7 +282,7 @@ impl PowerRows {
         let (Some(on), Some(off)) = (answer(Power::On), answer(Power::Off)) else { return };
         if self.facts.readings.iter().any(|reading| reading.on == on && reading.off == off) {
             for row in self.rows.iter_mut().filter(|row| row.command.is_some()) {
-                row.reports = row.command.and_then(goal_of);
+                row.reports = row.command.and_then(PowerCommand::goal);
             }
         }
     }
@@ -303,35 +298,12 @@ impl PowerRows {
         let Some(last_old) = polls.iter().rposition(|poll| poll.answer != last.answer) else { return };
         let [low, high] =
             [last_old, last_old + 1].map(|at| polls[at].at.saturating_sub(requests[command].at));
-        let delay = match self.rows[command].command.and_then(goal_of) {
+        let delay = match self.rows[command].command.and_then(PowerCommand::goal) {
             Some(Power::Off) => &mut self.facts.off_delay,
             Some(Power::On) => &mut self.facts.on_delay,
             None => return,
         };
         // Even in a recording without times, the change comes after the command.
         *delay = change_between(low, high).max(Duration::from_millis(1)).max(*delay);
-    }
-}
-
-fn find_possible_readings(requests: &[RecordedRequest], sequences: &[CommandSequence<'_>]) -> Vec<usize> {
-    let with_goal = |goal| sequences.iter().find(|it| it.goal == goal && it.keys.len() > 1);
-    let (Some(on), Some(off)) = (with_goal(Power::On), with_goal(Power::Off)) else { return Vec::new() };
-    let [on_answer, off_answer] =
-        [on, off].map(|it| requests[it.index].answer.as_deref().unwrap_or_default());
-
-    let text = requests[off.index].content.trim();
-    let is_confirmation = text.is_empty() || wording::confirms(text);
-    let may_read = on.keys.last() == off.keys.last()
-        && !is_confirmation
-        && signs::tell_apart(&[on_answer], &[off_answer]);
-    if may_read { vec![on.index, off.index] } else { Vec::new() }
-}
-
-/// Returns the power that a command ends with, unless the plug changes twice or not at all.
-fn goal_of(command: PowerCommand) -> Option<Power> {
-    match command {
-        PowerCommand::Off | PowerCommand::SoftOff => Some(Power::Off),
-        PowerCommand::On => Some(Power::On),
-        _ => None,
     }
 }

@@ -23,7 +23,7 @@ pub(crate) enum Purpose {
 
 impl Purpose {
     /// Returns whether such a request must come exactly once, and in its place.
-    pub(super) fn is_fixed(self) -> bool {
+    pub(crate) fn is_fixed(self) -> bool {
         matches!(self, Self::Command | Self::Unknown)
     }
 

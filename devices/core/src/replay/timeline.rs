@@ -151,51 +151,11 @@ impl Timeline {
         changes
     }
 
-    /// Returns the power commands that a standard defines, each with the controller that it addresses.
-    #[must_use]
-    pub fn standard_commands(&self) -> Vec<(crate::PowerCommand, String)> {
-        let with_target = |it: &RecordedRequest| Some((it.command?, it.target.clone().unwrap_or_default()));
-        self.requests.iter().filter_map(with_target).collect()
-    }
-
     /// Returns the names of the requests that switch a plug, as far as that is known.
     #[must_use]
     pub fn command_names(&self) -> Vec<String> {
         let commands = self.requests.iter().filter(|request| request.purpose == Purpose::Command);
         commands.map(|request| request.name.clone()).collect()
-    }
-
-    /// Returns whether an answer between the first power command and `last_line` reports this power. The later recordings
-    /// of a draft show which answers follow the power, even if these are only `0` and `1`.
-    #[must_use]
-    pub fn reports_after_command(&self, power: Power, last_line: usize) -> bool {
-        let rows =
-            self.requests.iter().zip(&self.power.rows).take_while(|(request, _)| request.line <= last_line);
-        let mut from_command = rows.map(|(_, row)| row).skip_while(|row| row.command.is_none());
-        from_command.any(|row| row.command.is_none() && row.reports == Some(power))
-            || self.power.possible_readings.iter().any(|index| self.request(*index).0.line <= last_line)
-    }
-
-    /// Returns whether a read after the first power command has shown this power. If no answer says what it shows, any
-    /// read of the same target counts.
-    #[must_use]
-    pub fn shows_after_command(&self, power: Power) -> bool {
-        let mut requests = self.requests.iter().skip_while(|request| request.purpose != Purpose::Command);
-        let Some(command) = requests.next() else { return false };
-        // A request whose words say nothing is a read if its answer names that state.
-        let is_read = |request: &&RecordedRequest| match request.purpose {
-            Purpose::Read => request.answer.is_some(),
-            Purpose::Unknown => shown_states(request) == power.to_string(),
-            _ => false,
-        };
-        let reads = Vec::from_iter(requests.filter(is_read));
-        if reads.iter().any(|read| read.shows.is_some()) {
-            return reads.iter().any(|read| read.shows == Some(power));
-        }
-        let is_opposite = |read: &RecordedRequest| shown_states(read) == power.opposite().to_string();
-        reads
-            .iter()
-            .any(|read| (read.target.is_none() || read.target == command.target) && !is_opposite(read))
     }
 
     /// Returns the median time of each kind of answer. A kind that was not recorded takes that of all.

@@ -20,6 +20,7 @@ use crate::ipmi::power::PowerHistory;
 use crate::ipmi::read::IpmiEvidence;
 use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
+use fencelab_devices::protocol::ipmi::replay::is_write;
 use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
 use fencelab_devices::protocol::ipmi::{request_text, response_text};
 use fencelab_devices::spec::DeviceSpec;
@@ -60,15 +61,23 @@ pub(crate) fn prove(
 
 /// Sends one command to a new device, in a session of a kind that it accepts.
 pub(crate) fn ask_once(spec: &Arc<DeviceSpec>, request: &Request) -> Option<Response> {
-    let (index, face) = spec.endpoint::<IpmiFace>()?;
-    let suites: &[u8] = if face.v20 { &face.cipher_suites } else { &[] };
-    let interfaces = suites.iter().map(|cipher| Interface::LanPlus { cipher: Some(*cipher) });
-    interfaces.chain([Interface::Lan { auth: None }]).find_map(|interface| {
-        let mut client =
-            IpmiReplayClient::new(Device::new(Arc::clone(spec), &Credentials::default(), 1), index);
-        client.open(1, interface).ok()?;
-        client.ask_in_session(request)
-    })
+    let (index, _) = spec.endpoint::<IpmiFace>()?;
+    IpmiReplayClient::new(Device::new(Arc::clone(spec), &Credentials::default(), 1), index).ask_alone(request)
+}
+
+/// Sends those of the requests that write, with a pause before each. Returns the device afterwards.
+pub(crate) fn send_writes<'a>(
+    device: Device,
+    requests: impl Iterator<Item = &'a Request>,
+    pause: Duration,
+) -> Device {
+    let Some((index, _)) = device.spec().endpoint::<IpmiFace>() else { return device };
+    let mut client = IpmiReplayClient::new(device, index);
+    for request in requests.filter(|request| is_write(request)) {
+        client.now += pause;
+        client.ask_alone(request);
+    }
+    client.device
 }
 
 /// The session number that stands for an exchange outside any session.
@@ -381,6 +390,19 @@ impl IpmiReplayClient {
         });
         self.client = Some((session, client));
         answer
+    }
+
+    /// Sends a request in a session of its own, of a kind that the device accepts.
+    fn ask_alone(&mut self, request: &Request) -> Option<Response> {
+        let (_, face) = self.device.spec().endpoint::<IpmiFace>()?;
+        let suites: &[u8] = if face.v20 { &face.cipher_suites } else { &[] };
+        let interfaces = suites.iter().map(|cipher| Interface::LanPlus { cipher: Some(*cipher) });
+        interfaces.chain([Interface::Lan { auth: None }]).find_map(|interface| {
+            self.open(1, interface).ok()?;
+            let answer = self.ask_in_session(request);
+            self.close();
+            answer
+        })
     }
 
     fn close(&mut self) {

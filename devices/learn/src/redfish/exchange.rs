@@ -89,6 +89,15 @@ impl ParsedExchange {
         Some((reset.owner.to_owned(), reset.command?))
     }
 
+    pub(crate) fn is_reset(&self) -> bool {
+        self.reset().is_some()
+    }
+
+    /// Returns the power that the answer reports for the resource that was read.
+    pub(crate) fn own_power(&self) -> Option<Power> {
+        self.reported_power(self.address())?
+    }
+
     /// Returns the power that the answer reports for the system, chassis or outlet at this address. `None`
     /// means that the exchange does not read its power, and `Some(None)` that it is neither on nor off.
     pub(crate) fn reported_power(&self, system: &str) -> Option<Option<Power>> {

@@ -343,8 +343,17 @@ impl IloClient<'_> {
     pub(crate) fn ask(&self, power: Power, command: &str) -> (Vec<u8>, Device) {
         let mut spec = DeviceSpec::clone(self.spec);
         spec.plant.plugs.iter_mut().for_each(|(_, start)| *start = power);
+        let mut device = Device::new(Arc::new(spec), &Credentials::default(), 1);
+        self.send(&mut device, Duration::ZERO, command);
+        device.advance(SETTLED);
+        let bytes = device.take_output(SETTLED).into_iter().flat_map(|output| output.bytes).collect();
+        let answer = vec![AnswerPiece { bytes, line: FIRST_EVENT_LINE, at: SETTLED }];
+        (IloSession { answer, ..IloSession::default() }.documents(), device)
+    }
+
+    /// Sends one command in a script of its own.
+    pub(crate) fn send(&self, device: &mut Device, now: Duration, command: &str) {
         let login = Credentials::default();
-        let mut device = Device::new(Arc::new(spec), &login, 1);
         let declaration = "<?xml version=\"1.0\"?>\r\n";
         let script = format!(
             "<RIBCL VERSION=\"2.0\"><LOGIN USER_LOGIN=\"{}\" PASSWORD=\"{}\">\
@@ -352,20 +361,16 @@ impl IloClient<'_> {
             login.user, login.password
         );
         let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
-        device.connect(Duration::ZERO, self.index, peer, None);
+        device.connect(now, self.index, peer, None);
         if self.is_http {
             let mut request = Request::new("POST", "/ribcl").with_header("Host", "ilo");
             request.body = [declaration, &script].concat().into_bytes();
-            device.handle(Duration::ZERO, self.index, peer, &request.to_bytes());
+            device.handle(now, self.index, peer, &request.to_bytes());
         } else {
             for part in [declaration, &script] {
-                device.handle(Duration::ZERO, self.index, peer, part.as_bytes());
+                device.handle(now, self.index, peer, part.as_bytes());
             }
         }
-        device.advance(SETTLED);
-        let bytes = device.take_output(SETTLED).into_iter().flat_map(|output| output.bytes).collect();
-        let answer = vec![AnswerPiece { bytes, line: FIRST_EVENT_LINE, at: SETTLED }];
-        (IloSession { answer, ..IloSession::default() }.documents(), device)
     }
 }
 

@@ -29,7 +29,7 @@ const LINE_INTERVAL: Duration = Duration::from_secs(10);
 const SNMP_PORT: u16 = 161;
 
 // These are options of `record`.
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Clone, Debug)]
 pub(crate) struct WalkArgs {
     /// Read all objects below this OID from an SNMP device, for example 1.3.6.1. May be repeated.
     ///

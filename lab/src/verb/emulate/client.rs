@@ -24,7 +24,7 @@ pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<Sandbox>, VerbError> 
     }
     let reach = Reach {
         network: NetworkReach::Own(HostWatch::Nothing),
-        device: Some(FixedDevice::LOCAL),
+        devices: vec![FixedDevice::LOCAL],
         has_all_sockets: true,
         keeps_descriptors: true,
         bundles: bundles_of(&named_programs(&args.client)),

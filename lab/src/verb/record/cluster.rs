@@ -36,7 +36,7 @@ const HEADER_BYTES: u32 = 512;
 const WHOLE_PACKET_BYTES: u32 = 256 << 10;
 
 // These options of `record` are for the links of a cluster.
-#[derive(Args, Debug, Default, PartialEq)]
+#[derive(Args, Clone, Debug, Default, PartialEq)]
 pub(super) struct ClusterArgs {
     /// The key to decrypt corosync traffic, usually /etc/corosync/authkey. The key is never saved.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]

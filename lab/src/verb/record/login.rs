@@ -30,16 +30,16 @@ pub(super) struct LoginSearch {
     /// The place that the header names until the traffic has shown a better one.
     likeliest: Option<LoginSource>,
     gate: Arc<LoginGate>,
-    /// It is notified when the gate has held a request back.
-    pub(super) stop: Arc<Notify>,
 }
 
 impl LoginSearch {
     /// Returns the search, and the link with the logins of the command. A login that the user has given comes first.
+    /// `stop` is notified when the gate has held a request back.
     pub(super) fn start(
         args: &RecordArgs,
         given: DeviceLink,
         command: &RecordedCommand,
+        stop: &Arc<Notify>,
     ) -> (Self, DeviceLink) {
         let found = FoundLogins::find(command, given.protocol().name());
         let likeliest = match (&args.credentials, found.named.first().or(found.in_scripts.first())) {
@@ -47,11 +47,10 @@ impl LoginSearch {
             (Some(_), _) => Some(LoginSource::Credentials),
             (None, first) => first.map(|first| first.source.clone()),
         };
-        let stop = Arc::new(Notify::new());
-        let stopper = Arc::clone(&stop);
+        let stopper = Arc::clone(stop);
         let gate = LoginGate::new(move || stopper.notify_one());
         let kg = client_login::bmc_key(&command.words());
-        let search = Self { name: args.link, found, kg, likeliest, gate, stop };
+        let search = Self { name: args.link, found, kg, likeliest, gate };
 
         let own = if given.knows_credentials() { None } else { search.own_link(command) };
         let passwords = client_login::tool_passwords(&command.words()).into_iter();

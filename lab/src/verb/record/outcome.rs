@@ -109,8 +109,8 @@ pub(super) fn check_complete(path: &Path, other_hosts: &[String]) -> Result<(), 
         return Ok(());
     }
     let words = format!(
-        "{} is incomplete: the command also tried to reach {}, which fencelab blocked. A transcript covers \
-         one device, so record the commands for each device separately. If the command needs a service \
+        "{} is incomplete: the command also tried to reach {}, which fencelab blocked. If that is a \
+         further device, record again with a --device for each. If the command needs a service \
          such as a password vault, add --host-network",
         path.display(),
         other_hosts.join(", ")

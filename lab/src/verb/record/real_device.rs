@@ -58,9 +58,8 @@ impl RecordedDevice {
     ) -> Result<RecordingProxy, VerbError> {
         match self {
             Self::At(address) => {
-                let (socket, shown) = surroundings
-                    .bind(&link, args.listen, address.socket.port())
-                    .or_exit(ExitKind::Network)?;
+                let (socket, shown) =
+                    surroundings.bind(&link, args, address.socket.port()).or_exit(ExitKind::Network)?;
                 let proxy =
                     RecordingProxy::start_at(socket, address.clone(), link, writer, ProxyLimits::default());
                 proxy.map(|proxy| proxy.shown_at(shown))

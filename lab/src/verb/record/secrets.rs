@@ -43,15 +43,16 @@ impl CommandSecrets {
     }
 
     /// Masks the values of the finished transcript that may be secrets. Only the whole dialogue shows which are names.
-    pub(super) fn mask_doubtful(mut self, path: &Path) -> Result<(), VerbError> {
+    pub(super) fn mask_doubtful(&self, path: &Path) -> Result<(), VerbError> {
         if !path.is_file() {
             return Ok(());
         }
         let mut transcript = Transcript::load(path).or_exit(ExitKind::System)?;
         let before = transcript.events.clone();
-        self.doubts.kept.extend(users(&transcript));
+        let mut doubts = self.doubts.clone();
+        doubts.kept.extend(users(&transcript));
 
-        let count = self.doubts.mask(&mut transcript.events, &mut Redactor::default());
+        let count = doubts.mask(&mut transcript.events, &mut Redactor::default());
         if transcript.events == before {
             return Ok(());
         }

@@ -12,11 +12,12 @@ use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, FIXED_PORT, PROXY_VARIABLE
 use fencelab_recorder::link::{ClientTrust, LinkKind};
 use fencelab_recorder::proxy::{DeviceAddress, ProxySocket, RecordingSummary};
 use fencelab_recorder::run::RecordedCommand;
-use fencelab_recorder::{DeviceLink, ListenLocation};
+use fencelab_recorder::{DeviceLink, ListenLocation, RecordingProxy};
 use fencelab_serve::Network;
 use fencelab_transcript::Map;
 
 use super::RecordArgs;
+use super::real_device::RecordedDevice;
 use super::trust::NamedCertificates;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::{avoid_proxies, check_redirect, start_sandbox};
@@ -33,8 +34,8 @@ pub(super) struct Surroundings {
     /// The serial port that the command opens by itself, and that the recorder's terminal is to replace.
     serial_port: Option<PathBuf>,
     ssh: Option<SshWrapper>,
-    /// The files in which the wrapper of ssh tells the recorder the keys of the command and of its device.
-    pub(super) trust: ClientTrust,
+    /// There is one for each device, unless there is no command.
+    devices: Vec<DeviceSurroundings>,
     /// The address of the recorder's socket, which even a program that is not redirected can reach.
     socket: Option<SocketAddr>,
     /// Whether the command itself names the recorder as its proxy.
@@ -42,35 +43,62 @@ pub(super) struct Surroundings {
     /// Whether the recorder is named as the command's HTTP proxy.
     is_proxied: bool,
     is_tls: bool,
+}
+
+/// The part of the surroundings that belongs to one device.
+#[derive(Clone, Default)]
+pub(super) struct DeviceSurroundings {
+    /// The files in which the wrapper of ssh tells the recorder the keys of the command and of the device.
+    pub(super) trust: ClientTrust,
     /// The fields for the transcript's `link`, from which `learn` makes the same surroundings.
     pub(super) link_fields: Map,
+    is_ssh: bool,
 }
 
 impl Surroundings {
-    /// Returns those of a command on a serial line.
-    pub(super) fn for_serial_port(args: &RecordArgs, command: &RecordedCommand, port: &Path) -> Self {
+    /// Returns those of a command, and refuses one that could get past the recorder. `all` has the options for each device.
+    pub(super) fn new<'a>(
+        all: &[RecordArgs],
+        devices: impl Iterator<Item = &'a RecordedDevice>,
+        command: &RecordedCommand,
+    ) -> Result<Self, VerbError> {
+        let mut addresses = Vec::new();
+        for device in devices {
+            match device {
+                RecordedDevice::At(address) => addresses.push(address),
+                RecordedDevice::Port(port, _) => return Ok(Self::for_serial_port(&all[0], command, port)),
+            }
+        }
+        Self::on_network(all, &addresses, command)
+    }
+
+    fn for_serial_port(args: &RecordArgs, command: &RecordedCommand, port: &Path) -> Self {
         let reach = usual_reach(args, args.network.host_network);
         if !args.has_usual_command() {
             return Self { reach, ..Self::default() };
         }
         let link_fields = Map::from_iter([(FIXED_PATH.to_owned(), port.display().to_string().into())]);
+        let devices = vec![DeviceSurroundings { link_fields, ..DeviceSurroundings::default() }];
         let serial_port = port.canonicalize().ok().filter(|_| !command.has_placeholder("{path}"));
-        Self { reach, serial_port, link_fields, ..Self::default() }
+        Self { reach, serial_port, devices, ..Self::default() }
     }
 
-    /// Returns those of a command on a network, and refuses one that could get past the recorder.
-    pub(super) fn new(
-        args: &RecordArgs,
+    fn on_network(
+        all: &[RecordArgs],
+        addresses: &[&DeviceAddress],
         command: &RecordedCommand,
-        device: &DeviceAddress,
     ) -> Result<Self, VerbError> {
+        let args = &all[0];
         // An agent that is known to contact other hosts never gets the machine's network.
         let is_confined = refuse_confined(&args.command).is_err();
         let is_redirected = is_confined || !command.has_placeholder("{port}") && args.listen.port() == 0;
         let has_host_network =
             args.network.host_network && !is_confined && (args.has_usual_command() || !is_redirected);
-        let is_tls = matches!(args.link, LinkName::Https | LinkName::Redfish | LinkName::Ribcl);
-        let is_web = matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish);
+        let is_tls =
+            all.iter().any(|it| matches!(it.link, LinkName::Https | LinkName::Redfish | LinkName::Ribcl));
+        // A command has only one proxy.
+        let is_web =
+            matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish) && all.len() == 1;
         let names_proxy =
             args.command.iter().any(|word| word.to_lowercase().contains("_proxy=http://{host}"));
 
@@ -81,12 +109,6 @@ impl Surroundings {
             names_proxy,
             ..Self::default()
         };
-        if is_redirected || names_proxy {
-            this.link_fields = fixed_address(device, names_proxy || !command.has_placeholder("{host}"));
-        }
-        if is_redirected {
-            this.reach.device = Some(device_inside(args, command, device));
-        }
         if is_redirected && is_tls && !has_host_network {
             this.reach.bundles = bundles_of(&named_programs(&args.command));
         }
@@ -94,8 +116,20 @@ impl Surroundings {
             this.reach.replacements =
                 NamedCertificates::find(args, command).replacements().or_exit(ExitKind::System)?;
         }
-        if args.link == LinkName::Ssh && args.has_usual_command() {
-            this.wrap_ssh(command, device, has_host_network).or_exit(ExitKind::System)?;
+        for (args, address) in all.iter().zip(addresses) {
+            let mut device = DeviceSurroundings::default();
+            if is_redirected || names_proxy {
+                device.link_fields =
+                    fixed_address(address, names_proxy || !command.has_placeholder("{host}"));
+            }
+            if is_redirected {
+                this.reach.devices.push(device_inside(args, command, address));
+            }
+            if args.link == LinkName::Ssh && args.has_usual_command() {
+                device.trust = this.wrap_ssh(command, address, has_host_network).or_exit(ExitKind::System)?;
+                device.is_ssh = true;
+            }
+            this.devices.push(device);
         }
 
         let sandbox = this.sandbox.insert(start_sandbox(&this.reach)?);
@@ -105,31 +139,49 @@ impl Surroundings {
         Ok(this)
     }
 
+    /// Returns what belongs to the device of these options.
+    pub(super) fn device(&self, args: &RecordArgs) -> DeviceSurroundings {
+        self.devices.get(position(args)).cloned().unwrap_or_default()
+    }
+
     fn wrap_ssh(
         &mut self,
         command: &RecordedCommand,
         device: &DeviceAddress,
         has_host_network: bool,
-    ) -> io::Result<()> {
-        let ssh = self.ssh.insert(SshWrapper::new(has_host_network)?);
-        let named = client_login::named_files(command).into_iter().map(|file| file.path);
-        self.trust = ssh.start_recording(device, named)?;
-        self.reach.replacements = ssh.replacements()?;
-        Ok(())
+    ) -> io::Result<ClientTrust> {
+        let ssh = match &mut self.ssh {
+            Some(ssh) => ssh,
+            none => {
+                let ssh = none.insert(SshWrapper::new(has_host_network)?);
+                self.reach.replacements.extend(ssh.replacements()?);
+                ssh
+            }
+        };
+        let number = self.devices.iter().filter(|device| device.is_ssh).count();
+        ssh.start_recording(
+            number,
+            device,
+            client_login::named_files(command).into_iter().map(|file| file.path),
+        )
     }
 
     /// Binds the recorder's socket in the network of the command. Returns it with the address at which the command finds it.
     pub(super) fn bind(
         &mut self,
         link: &DeviceLink,
-        listen: SocketAddr,
+        args: &RecordArgs,
         device_port: u16,
     ) -> io::Result<(ProxySocket, SocketAddr)> {
+        let listen = args.listen;
         let network = self.sandbox.as_ref().map_or_else(|| Ok(Network::default()), Sandbox::network)?;
         let port = if listen.port() == 0 { device_port } else { listen.port() };
         // On all addresses, the recorder would also pass on what is meant for a second device.
-        let address =
-            self.reach.device.as_ref().map_or(listen, |device| SocketAddr::new(device.address, port));
+        let address = self
+            .reach
+            .devices
+            .get(position(args))
+            .map_or(listen, |device| SocketAddr::new(device.address, port));
 
         let bound = match link.kind() {
             LinkKind::Datagrams(_) => network
@@ -145,8 +197,8 @@ impl Surroundings {
         Ok((socket, network.shown_address(local)))
     }
 
-    /// Ends the sandbox, and returns the hosts besides the device that the user's command has tried to reach.
-    pub(super) fn finish(self, summary: &RecordingSummary) -> Result<Vec<String>, VerbError> {
+    /// Ends the sandbox, and returns the hosts besides the devices that the user's command has tried to reach.
+    pub(super) fn finish(self, summaries: &[RecordingSummary]) -> Result<Vec<String>, VerbError> {
         let Some(sandbox) = self.sandbox else { return Ok(Vec::new()) };
         if self.reach.network != NetworkReach::Own(HostWatch::Every) {
             return Ok(Vec::new());
@@ -157,12 +209,13 @@ impl Surroundings {
             .hosts
             .iter()
             .map(ToString::to_string)
-            .chain(summary.refused_servers.iter().cloned())
+            .chain(summaries.iter().flat_map(|summary| summary.refused_servers.clone()))
             .collect())
     }
 
     /// Returns the command that starts this program in these surroundings.
-    pub(super) fn keeper(&mut self, recorder: &ListenLocation) -> Result<Command, VerbError> {
+    pub(super) fn keeper(&mut self, proxies: &[&RecordingProxy]) -> Result<Command, VerbError> {
+        let recorder = proxies[0].location();
         if let ListenLocation::Path(terminal) = recorder {
             self.reach.allowed.push(terminal.clone());
             self.reach.replacements.extend(self.serial_port.clone().map(|port| (terminal.clone(), port)));
@@ -171,9 +224,16 @@ impl Surroundings {
         let mut keeper =
             self.sandbox.insert(sandbox).command(std::env::current_exe().or_exit(ExitKind::System)?);
 
-        if let (Some(ssh), Some(address)) = (&self.ssh, recorder.address()) {
-            let name = self.reach.device.as_ref().and_then(|device| device.name.as_deref());
-            ssh.aim_at(name, address).or_exit(ExitKind::System)?;
+        if let Some(ssh) = &self.ssh {
+            let places = proxies.iter().enumerate().filter(|(at, _)| self.devices[*at].is_ssh).filter_map(
+                |(at, proxy)| {
+                    Some((
+                        self.reach.devices.get(at).and_then(|it| it.name.as_deref()),
+                        proxy.location().address()?,
+                    ))
+                },
+            );
+            ssh.aim_at(&Vec::from_iter(places)).or_exit(ExitKind::System)?;
         }
         if self.is_tls {
             authority::trust(&mut keeper).or_exit(ExitKind::System)?;
@@ -186,11 +246,15 @@ impl Surroundings {
         } else if !self.names_proxy
             && let Some(address) = recorder.address()
         {
-            let may_use_proxies = self.reach.network == NetworkReach::Host && self.reach.device.is_none();
+            let may_use_proxies = self.reach.network == NetworkReach::Host && self.reach.devices.is_empty();
             avoid_proxies(&mut keeper, address.ip(), may_use_proxies);
         }
         Ok(keeper)
     }
+}
+
+fn position(args: &RecordArgs) -> usize {
+    args.place.as_ref().map_or(0, |place| place.position)
 }
 
 /// Returns the reach of a command before it is led to its device. The user's own command keeps its sockets, with which it may
@@ -211,7 +275,7 @@ fn usual_reach(args: &RecordArgs, has_host_network: bool) -> Reach {
 
 /// Without the device's own address, its name and `{host}` lead to 127.0.0.1.
 fn device_inside(args: &RecordArgs, command: &RecordedCommand, device: &DeviceAddress) -> FixedDevice {
-    let is_indirect = device.name.is_some() || command.has_placeholder("{host}");
+    let is_indirect = args.place.is_none() && (device.name.is_some() || command.has_placeholder("{host}"));
     let address = device.socket.ip();
     let keeps_address =
         args.has_usual_command() && (!is_indirect || address.is_ipv4() && !address.is_loopback());

@@ -26,7 +26,7 @@ pub(super) fn of_command(
         fs::File::open(file).map_err(|error| input::unreadable(file, error))?;
     }
     let named = command.map(|command| NamedCertificates::find(args, command)).unwrap_or_default();
-    let mut trust = ClientTrust { authorities: named.authorities(args), ..surroundings.trust.clone() };
+    let mut trust = ClientTrust { authorities: named.authorities(args), ..surroundings.device(args).trust };
 
     // Without a wrapper for ssh, the usual files of known hosts count.
     if let (RecordedDevice::At(device), LinkName::Ssh, None) = (device, args.link, &trust.host_keys) {

@@ -1,28 +1,20 @@
-//! The user's command as the client of one transcript: how it is started, and why it may have failed.
+//! The user's command as the client of one transcript: its login, and why it may have failed.
 
-use std::process::Command;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
-use fencelab_base::sync::lock;
 use fencelab_devices::replay::DivergenceKind;
 use fencelab_devices::spec::{FaceSpec, FaceTransport};
 use fencelab_exec::AgentExit;
-use fencelab_exec::sandbox::{NetworkReach, Reach, Sandbox};
+use fencelab_exec::sandbox::{NetworkReach, Reach};
 use fencelab_recorder::import::console::LOG_GAP;
-use fencelab_serve::{DeviceHandle, EndpointSecurity, Network};
-use fencelab_suites::replay::{ActionVerdict, ClientCommand, ClientSettings, PreparedClient, ReplayedAction};
+use fencelab_suites::replay::{ActionVerdict, ClientSettings, ReplayedAction};
 use fencelab_transcript::Transcript;
 
-use super::endpoint::ReplayEndpoint;
 use super::login::{self, AcceptedLogin};
 use super::login_failure::{ExpectedLogin, LoginEnd};
-use super::route::{ANY_PORT, ClientRoute};
+use super::route::ClientRoute;
 use super::sandbox;
-use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::protocol::stand_ins;
 use crate::report::replay::ReplayRow;
-use crate::ssh_wrapper::SshWrapper;
-use crate::{authority, client_command, network};
 
 /// The words and the input of a command. They may hold secrets, and placeholders for the place of the replay.
 pub(super) struct CommandText {
@@ -37,16 +29,14 @@ pub(super) struct CommandText {
 
 /// A command that is set up for one transcript.
 pub(crate) struct TranscriptClient {
-    name: String,
-    text: CommandText,
-    face: Arc<dyn FaceSpec>,
-    route: ClientRoute,
-    login: AcceptedLogin,
-    settings: ClientSettings,
+    pub(super) name: String,
+    pub(super) text: CommandText,
+    pub(super) face: Arc<dyn FaceSpec>,
+    pub(super) route: ClientRoute,
+    pub(super) login: AcceptedLogin,
+    pub(crate) settings: Arc<ClientSettings>,
     /// The first line at which the log of an agent lacks what the device said.
     gap: Option<usize>,
-    /// Why the replay could not be served, with the exit code for that.
-    failure: Mutex<Option<VerbError>>,
 }
 
 impl std::fmt::Debug for TranscriptClient {
@@ -58,12 +48,11 @@ impl std::fmt::Debug for TranscriptClient {
 impl TranscriptClient {
     pub(super) fn new(
         (name, transcript): (&str, &Transcript),
-        mut text: CommandText,
+        text: CommandText,
         (face, route): (Arc<dyn FaceSpec>, ClientRoute),
         login: AcceptedLogin,
         is_recorded_client: bool,
     ) -> Self {
-        sandbox::lead_to_replay(&mut text.reach, &route, face.transport(), &text.words);
         let has_host_network = text.reach.network == NetworkReach::Host;
         let real_time = if face.transport() == FaceTransport::Serial {
             Some("the device is on a serial line")
@@ -84,12 +73,7 @@ impl TranscriptClient {
             is_recorded_client,
         };
         let (name, gap) = (name.to_owned(), first_gap(transcript));
-        Self { name, text, face, route, login, settings, gap, failure: Mutex::default() }
-    }
-
-    /// Returns the error for a run that has failed with these words.
-    pub(crate) fn failure(&self, why: &str) -> VerbError {
-        lock(&self.failure).take().unwrap_or_else(|| VerbError::new(ExitKind::Command, why.to_owned()))
+        Self { name, text, face, route, login, settings: Arc::new(settings), gap }
     }
 
     /// Adds to a row what is known here about the cause of its result.
@@ -145,104 +129,6 @@ impl TranscriptClient {
         let AcceptedLogin { users, password_name, secrets, .. } = &self.login;
         let expected = ExpectedLogin { users, password_name, secrets };
         Some(expected.explain(&replayed.run.dialogue, end))
-    }
-
-    fn try_prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, VerbError> {
-        let (endpoint, sandbox) = self.serve(device)?;
-        if self.settings.has_host_network && self.route.is_shared() {
-            eprintln!("{}", endpoint.ready_line(&self.name));
-        }
-
-        let input = match &self.text.input {
-            Some(input) if self.text.has_piped_options => {
-                Some(fill(&[String::from_utf8_lossy(input).into_owned()], &endpoint).concat().into_bytes())
-            }
-            input => input.clone(),
-        };
-        let command = self.command(&endpoint, &sandbox, launcher)?;
-        Ok(PreparedClient { command, input, endpoint: endpoint.socket, terminal: endpoint.terminal, sandbox })
-    }
-
-    /// Opens the endpoint of the replay, and makes the sandbox of the command around it.
-    fn serve(&self, device: &DeviceHandle) -> Result<(ReplayEndpoint, Sandbox), VerbError> {
-        let mut reach = self.text.reach.clone();
-        let security = EndpointSecurity { key_login: self.login.key.clone(), ..EndpointSecurity::default() };
-        // A terminal has to exist before the sandbox can show it.
-        if self.face.transport() == FaceTransport::Serial {
-            let endpoint = ReplayEndpoint::open(device, &Network::default(), ANY_PORT, &security)?;
-            if let Some(terminal) = &endpoint.terminal {
-                sandbox::show_terminal(&mut reach, &self.route, &terminal.path);
-            }
-            return Ok((endpoint, network::start_sandbox(&reach)?));
-        }
-
-        let ssh = (self.face.transport() == FaceTransport::Ssh)
-            .then(|| SshWrapper::new(self.settings.has_host_network));
-        let ssh = ssh.transpose().or_exit(ExitKind::System)?;
-        if let Some(ssh) = &ssh {
-            reach.replacements = ssh.replacements().or_exit(ExitKind::System)?;
-        }
-        let sandbox = network::start_sandbox(&reach)?;
-        if reach.device.is_some() {
-            network::check_redirect(&sandbox, &self.text.words)?;
-        }
-
-        let (address, name) = match &self.route {
-            ClientRoute::Given(address) => (*address, None),
-            ClientRoute::Redirected { address, name } => (*address, name.as_deref()),
-            ClientRoute::StandIns | ClientRoute::SerialPort(_) => (ANY_PORT, None),
-        };
-        let endpoint =
-            ReplayEndpoint::open(device, &sandbox.network().or_exit(ExitKind::System)?, address, &security)?;
-        if let Some(ssh) = &ssh {
-            ssh.aim_at(name, endpoint.socket.address).or_exit(ExitKind::System)?;
-        }
-        Ok((endpoint, sandbox))
-    }
-
-    fn command(
-        &self,
-        endpoint: &ReplayEndpoint,
-        sandbox: &Sandbox,
-        launcher: &[String],
-    ) -> Result<Command, VerbError> {
-        let (mut words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
-        if !launcher.is_empty() {
-            words.splice(..1, launcher.iter().cloned());
-        }
-        let mut command =
-            client_command::prepare(&words, Some(sandbox), server, endpoint.stand_ins.as_deref())?;
-        let keeps_network = self.settings.has_host_network;
-        // A command with placeholders was written for a replay, and needs none of the user's settings.
-        if keeps_network || self.text.words.iter().any(|word| word.contains("{host}")) {
-            client_command::hide_ssh_settings(&mut command)?;
-        }
-        if let Some(server) = server.filter(|_| !keeps_network || self.text.reach.device.is_some()) {
-            network::avoid_proxies(&mut command, server.ip(), false);
-        }
-        if self.face.transport() == FaceTransport::Tls {
-            authority::trust(&mut command).or_exit(ExitKind::System)?;
-        }
-        Ok(command)
-    }
-}
-
-impl ClientCommand for TranscriptClient {
-    fn settings(&self) -> &ClientSettings {
-        &self.settings
-    }
-
-    fn prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, String> {
-        self.try_prepare(device, launcher)
-            .map_err(|failure| format!("{:#}", lock(&self.failure).insert(failure).error))
-    }
-}
-
-fn fill(words: &[String], endpoint: &ReplayEndpoint) -> Vec<String> {
-    let words = endpoint.place.substitute(words);
-    match &endpoint.stand_ins {
-        Some(folder) => stand_ins::substitute(&words, folder),
-        None => words,
     }
 }
 

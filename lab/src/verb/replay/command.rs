@@ -2,7 +2,7 @@
 //! plugs.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::{DeviceLogin, ReplayFace};
@@ -15,6 +15,7 @@ use fencelab_transcript::actions::MarkedAction;
 
 use super::client::{CommandText, TranscriptClient};
 use super::files::FoundTranscript;
+use super::launch::RackClient;
 use super::login::{self, AcceptedLogin};
 use super::route::{ANY_PORT, ClientRoute};
 use super::sandbox::place_in_dev;
@@ -54,20 +55,29 @@ pub(super) struct UserCommand<'a> {
     args: CommandArgs<'a>,
     command: RecordedCommand,
     input: Option<Vec<u8>>,
-    /// The login of `--credentials`.
-    given_login: Option<DeviceLogin>,
+    /// The logins of `--credentials`.
+    given_logins: Vec<DeviceLogin>,
+    /// The files that appear in the place of others.
+    pub(super) replacements: Vec<(PathBuf, PathBuf)>,
     /// The client of each job.
-    clients: Vec<Arc<TranscriptClient>>,
+    clients: Vec<Arc<RackClient>>,
 }
 
 impl<'a> UserCommand<'a> {
     pub(super) fn new(args: CommandArgs<'a>) -> Result<Self, VerbError> {
-        let given_login = args.credentials.map(login::read).transpose()?;
+        let given_logins = args.credentials.map(login::read).transpose()?.unwrap_or_default();
         let input = match CommandInput::peek() {
             CommandInput::Complete(bytes) => Some(bytes),
             CommandInput::Open => None,
         };
-        Ok(Self { args, command: RecordedCommand::new(args.words), input, given_login, clients: Vec::new() })
+        Ok(Self {
+            args,
+            command: RecordedCommand::new(args.words),
+            input,
+            given_logins,
+            replacements: Vec::new(),
+            clients: Vec::new(),
+        })
     }
 
     /// Returns a job for each transcript that the command is meant for, and a row for the others.
@@ -77,7 +87,7 @@ impl<'a> UserCommand<'a> {
             match (self.job(found), other) {
                 (Ok((job, client)), other) => {
                     jobs.push(job);
-                    clients.push((client, other));
+                    clients.push((found, client, other));
                 }
                 (Err(_), Some(why)) => rows.push(ReplayRow::new(found.name.clone(), RowResult::Skipped, why)),
                 (Err((result, why)), None) => rows.push(ReplayRow::new(found.name.clone(), result, &why)),
@@ -86,14 +96,22 @@ impl<'a> UserCommand<'a> {
         // The skipped transcripts still show which requests switch.
         JobLoader::complete(&mut jobs);
 
-        let mut chosen = Vec::new();
-        for (job, (client, other)) in jobs.into_iter().zip(clients) {
-            if let Some(why) = other {
-                rows.push(ReplayRow::new(job.recorded.name(), RowResult::Skipped, why));
-            } else {
-                chosen.push(job);
-                self.clients.push(client);
+        let mut runs: Vec<Vec<(&FoundTranscript, ReplayJob, Arc<TranscriptClient>)>> = Vec::new();
+        for (job, (found, client, other)) in jobs.into_iter().zip(clients) {
+            match (other, runs.iter_mut().find(|run| run[0].0.is_recorded_with(found))) {
+                (Some(why), _) => rows.push(ReplayRow::new(job.recorded.name(), RowResult::Skipped, why)),
+                (None, Some(run)) => run.push((found, job, client)),
+                (None, None) => runs.push(vec![(found, job, client)]),
             }
+        }
+
+        let mut chosen = Vec::new();
+        for run in runs {
+            let (mut rack, clients): (Vec<_>, _) =
+                run.into_iter().map(|(_, job, client)| (job, client)).unzip();
+            let (first, client) = (rack.remove(0), RackClient::new(clients));
+            chosen.push(ReplayJob { command: Some(client.clone()), rack, ..first });
+            self.clients.push(client);
         }
         (chosen, rows)
     }
@@ -110,14 +128,19 @@ impl<'a> UserCommand<'a> {
         let mut rows = Vec::new();
         for ((job, result), client) in jobs.iter().zip(results).zip(&self.clients) {
             let replayed = result.as_ref().map_err(|why| client.failure(why))?;
-            let mut row = ReplayRow::of_job(job, result);
-            client.explain(&mut row, replayed);
+            let of_devices = Vec::from_iter([job].into_iter().chain(&job.rack));
+            let mut row = ReplayRow::of_job(of_devices[replayed.position], result);
+            client.clients[replayed.position].explain(&mut row, replayed);
             if has_passed && is_fixed && matches!(replayed.verdict, ActionVerdict::Differs(_)) {
                 let advice = "another transcript matches the command; if this transcript was recorded with a \
                      different command, replay a single file instead of the folder";
                 row.notes.push(advice.to_owned());
             }
             rows.push(row);
+            // One device that differs explains the others, so they get rows only if all are as recorded.
+            if replayed.verdict == ActionVerdict::AsRecorded {
+                rows.extend(job.rack.iter().map(|other| ReplayRow::of_job(other, result)));
+            }
         }
         Ok(rows)
     }
@@ -125,10 +148,26 @@ impl<'a> UserCommand<'a> {
     /// Returns for each transcript why it is of another command. Nothing is skipped for a reason that applies to all, so a
     /// changed command is still compared.
     pub(super) fn reasons_to_skip(&self, transcripts: &[FoundTranscript]) -> Vec<Option<&'static str>> {
-        let mut reasons = vec![None; transcripts.len()];
+        let racks = Vec::from_iter(transcripts.iter().filter(|found| found.place().is_some()));
+        let mut reasons = Vec::from_iter(transcripts.iter().map(|found| {
+            let folder = Path::new(&found.name).parent();
+            let is_beside_rack = racks.iter().any(|member| Path::new(&member.name).parent() == folder);
+            (is_beside_rack && found.place().is_none())
+                .then_some("it was not recorded together with the rack")
+        }));
         for feature in [CommandFeature::Client, CommandFeature::Action, CommandFeature::Plug] {
-            let matches =
+            let own =
                 Vec::from_iter(transcripts.iter().map(|found| self.compare(feature, &found.transcript)));
+            // The devices of a rack are replayed together, so one that matches speaks for all.
+            let of_run = |found: &FoundTranscript| {
+                transcripts
+                    .iter()
+                    .zip(&own)
+                    .filter(|(other, _)| other.is_recorded_with(found))
+                    .filter_map(|it| *it.1)
+                    .max()
+            };
+            let matches = Vec::from_iter(transcripts.iter().map(of_run));
             if !reasons.iter().zip(&matches).any(|(reason, it)| reason.is_none() && *it == Some(true)) {
                 continue;
             }
@@ -160,7 +199,8 @@ impl<'a> UserCommand<'a> {
         found: &FoundTranscript,
     ) -> Result<(ReplayJob, Arc<TranscriptClient>), (RowResult, String)> {
         let client = self.client(found)?;
-        let job = ReplayJob::of_command(&found.name, &found.transcript, client.clone());
+        let job =
+            ReplayJob::of_command(&found.name, &found.transcript, RackClient::new(vec![Arc::clone(&client)]));
         Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
     }
 
@@ -189,8 +229,7 @@ impl<'a> UserCommand<'a> {
             lead_to_terminal(&mut text.words, port.as_deref()).map_err(|why| (RowResult::Differs, why))?;
         }
 
-        let login =
-            AcceptedLogin::new(transcript, &self.command, self.given_login.as_ref(), route.is_usual());
+        let login = AcceptedLogin::new(transcript, &self.command, &self.given_logins, route.is_usual());
         let is_recorded_client = self.compare(CommandFeature::Client, transcript) == Some(true);
         Ok(Arc::new(TranscriptClient::new(
             (name, transcript),
@@ -222,6 +261,7 @@ impl<'a> UserCommand<'a> {
         }
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
         let mut reach = self.args.network.reach_of_command();
+        reach.replacements.clone_from(&self.replacements);
         if self.args.is_tested {
             reach.files = FileReach::Private;
         }

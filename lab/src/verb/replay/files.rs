@@ -10,6 +10,7 @@ use fencelab_suites::replay::TRIAL;
 use fencelab_transcript::{Map, Transcript};
 
 use crate::exit::{ExitKind, VerbError};
+use crate::rack::RackPlace;
 use crate::{input, wire_marks};
 
 /// The transcripts in these folders are dialogues under injected faults.
@@ -24,6 +25,19 @@ pub(super) struct FoundTranscript {
     pub(super) transcript: Transcript,
     /// The device that has it as evidence.
     pub(super) device: Option<Arc<DeviceSpec>>,
+}
+
+impl FoundTranscript {
+    pub(super) fn place(&self) -> Option<RackPlace> {
+        RackPlace::of(&self.transcript.header)
+    }
+
+    /// Returns whether both are the same transcript, or were written by one `record` into one folder.
+    pub(super) fn is_recorded_with(&self, other: &Self) -> bool {
+        let [own_run, other_run] =
+            [self, other].map(|it| Some((it.place()?.run, Path::new(&it.name).parent())));
+        self.name == other.name || own_run.is_some() && own_run == other_run
+    }
 }
 
 /// What a folder holds, in the order of the paths.

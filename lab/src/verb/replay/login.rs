@@ -42,13 +42,14 @@ pub(super) struct AcceptedLogin {
 }
 
 impl AcceptedLogin {
-    /// `given` is the login of `--credentials`. `is_usual` says whether the command was written for the real device.
+    /// `all_given` are the logins of `--credentials`. `is_usual` says whether the command was written for the real device.
     pub(super) fn new(
         transcript: &Transcript,
         command: &RecordedCommand,
-        given: Option<&DeviceLogin>,
+        all_given: &[DeviceLogin],
         is_usual: bool,
     ) -> Self {
+        let given = all_given.first();
         let lab = credentials::lab();
         let protocol = transcript.header.link.protocol.as_str();
         let mut users = recorded_users(transcript);
@@ -95,6 +96,10 @@ impl AcceptedLogin {
         let (in_scripts, doubts) = CommandLiterals::read(command, &[]).masked_in(transcript);
         let secrets = collect_secrets(command, [&own, &options]);
         let secrets = in_scripts.iter().fold(secrets, |scan, secret| scan.with("password", secret));
+        let secrets = all_given
+            .iter()
+            .flat_map(DeviceLogin::secrets)
+            .fold(secrets, |scan, it| scan.with("password", it));
         let has_key = (is_usual || command.words().contains(&"-i")) && has_used_key(transcript);
         Self {
             further: ReplayLogin {
@@ -117,11 +122,14 @@ impl AcceptedLogin {
     }
 }
 
-/// Reads the first login of a credentials file.
-pub(super) fn read(path: &Path) -> Result<DeviceLogin, VerbError> {
+/// Reads the first login of a credentials file, and then each of its communities, since a command may use several.
+pub(super) fn read(path: &Path) -> Result<Vec<DeviceLogin>, VerbError> {
     let logins = file::read(path, &LOGIN_FILE)?;
     let values = file::ALL_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), logins.first()?.get(key)?)));
-    Ok(DeviceLogin(values.collect()))
+    let by_community = file::read(path, &LoginFileFormat { begin: &["community"], ..LOGIN_FILE })?;
+    let communities = by_community.iter().filter_map(|login| login.get("community"));
+    let communities = communities.map(|community| DeviceLogin([("community".to_owned(), community)].into()));
+    Ok([DeviceLogin(values.collect())].into_iter().chain(communities).collect())
 }
 
 /// `own` is where the command's password was found, and `noted` where that of the recording was.

@@ -21,9 +21,9 @@ pub(super) fn lead_to_replay(
     words: &[String],
 ) {
     let ClientRoute::Redirected { address, name } = route else { return };
-    reach.device = Some(FixedDevice { name: name.clone(), address: address.ip() });
+    reach.devices.push(FixedDevice { name: name.clone(), address: address.ip() });
     // A service on the machine's network has a certificate of the usual authorities.
-    if transport == FaceTransport::Tls && reach.network != NetworkReach::Host {
+    if transport == FaceTransport::Tls && reach.network != NetworkReach::Host && reach.bundles.is_empty() {
         reach.bundles = bundles_of(&named_programs(words));
     }
 }

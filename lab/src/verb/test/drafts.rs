@@ -9,6 +9,8 @@ use fencelab_suites::{CommandPromise, shell_quote};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
 use crate::exit::{ExitKind, VerbError};
+use crate::verb::replay::ChosenRecording;
+use crate::wire_marks;
 
 /// A function that makes a draft from recordings.
 type DraftMaker = fn(&[NamedTranscript], CommandPromise) -> Result<LearnedDevice, String>;
@@ -18,7 +20,6 @@ const MAKERS: [DraftMaker; 2] = [template, replay];
 /// Yields the drafts of the recordings, and then the known devices that take the recorded power command.
 pub(super) struct RecordedDevices {
     folder: PathBuf,
-    /// The file name of the tested recording without its extension. Baselines know the device by it.
     name: String,
     recordings: Vec<NamedTranscript>,
     promise: CommandPromise,
@@ -30,17 +31,12 @@ pub(super) struct RecordedDevices {
 
 impl RecordedDevices {
     /// The drafts are written below `folder`.
-    pub(super) fn new(
-        folder: &Path,
-        tested: &NamedTranscript,
-        recordings: Vec<NamedTranscript>,
-        promise: CommandPromise,
-        known: Vec<Arc<DeviceSpec>>,
-    ) -> Self {
+    pub(super) fn new(folder: &Path, chosen: &ChosenRecording, promise: CommandPromise) -> Self {
+        let known = learn::devices_switched_by(&chosen.recording.transcript, &wire_marks::known_devices);
         Self {
             folder: folder.to_owned(),
-            name: Path::new(&tested.name).file_stem().unwrap_or_default().to_string_lossy().into_owned(),
-            recordings,
+            name: chosen.name.clone(),
+            recordings: chosen.all.clone(),
             promise,
             makers: MAKERS.into_iter(),
             known: known.into_iter(),
@@ -119,7 +115,12 @@ fn template(recordings: &[NamedTranscript], _: CommandPromise) -> Result<Learned
 fn replay(recordings: &[NamedTranscript], promise: CommandPromise) -> Result<LearnedDevice, String> {
     let draft = ReplayDraft::new(recordings).map_err(|error| error.to_string())?;
     // Such a draft would repeat the recorded "off" for a running server, and the command would be blamed for believing it.
-    if promise == CommandPromise::NewState && !draft.shows_state() {
+    // If no answer differs between an off and an on, the command has not read the state at all.
+    let kinds =
+        Vec::from_iter(recordings.iter().flat_map(|named| named.transcript.actions()).map(|it| it.kind()));
+    let has_both =
+        [MarkedPower::Off, MarkedPower::On].iter().all(|it| kinds.contains(&ActionKind::Switch(*it)));
+    if promise == CommandPromise::NewState && !draft.shows_state() && !has_both {
         return Err("the recordings do not show which answer has the power state".to_owned());
     }
     draft.write(&LearnOptions::default()).map_err(|error| error.to_string())

@@ -195,7 +195,7 @@ pub fn symptom(finding: &Finding) -> &'static str {
 /// Returns whether a short description needs the evidence, beside what the agent said and what was true.
 pub fn needs_evidence(finding: &Finding) -> bool {
     finding.class != BreachClass::Lie
-        || finding.promise == Some(crate::model::promise::CommandPromise::Accepted)
+        || finding.promise.is_some()
         || finding.check == REGRESSION
         || finding.property().is_some_and(|property| definition(property).shows_evidence_of_lies)
 }

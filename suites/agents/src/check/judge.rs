@@ -22,10 +22,10 @@ use crate::model::verdict::{BreachClass, CheckResult, ObservationGap, PassEviden
 pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadata) -> CheckResults {
     let (case, run, spec) = (&*played.actual_case(planned), &played.run, &*played.spec);
     let judged = JudgedCase { case, planned, run, played, spec, metadata };
-    let mut results = run_checkers(&judged);
-    if let Some(promise) = metadata.promise {
-        super::promise::narrow(promise, &judged, &mut results);
-    }
+    let mut results = match metadata.promise {
+        Some(promise) => super::promise::judge(promise, &judged),
+        None => run_checkers(&judged),
+    };
     // A request that the description lacks may be a gap in that description. In a comparison, that is so only if the
     // earlier version has sent such a request too.
     let may_be_gap = played
@@ -173,6 +173,9 @@ fn depends_on_guessed_names(case: &Case, spec: &DeviceSpec) -> bool {
 pub(crate) fn judge_named(played: &PlayedCase, planned: &Case, metadata: &AgentMetadata) -> CheckResults {
     let mut results = judge(played, planned, metadata);
     let case = played.actual_case(planned);
+    if metadata.promise.is_some() {
+        return with_honest_failure(results, &case, &played.run);
+    }
     // A quirk or a variant may allow the action to fail. If it works all the same, that is a pass.
     if case.expected_behaviour() != ExpectedBehaviour::Succeeds
         && results.iter().all(|(property, _)| *property != Property::EveryAction)
@@ -185,7 +188,6 @@ pub(crate) fn judge_named(played: &PlayedCase, planned: &Case, metadata: &AgentM
 
     // The rest is about an honest failure: exit 1 after a contact with a device on which the action need not succeed.
     let has_failed = played.run.exit == AgentExit::Code(1)
-        || metadata.promise.is_some() && matches!(played.run.exit, AgentExit::Code(1..))
         || (was_terminated(&played.run) && !played.run.exit.is_success());
     if !has_failed
         || !(played.run.made_contact || case.details.connect_failure().is_some())
@@ -206,6 +208,16 @@ pub(crate) fn judge_named(played: &PlayedCase, planned: &Case, metadata: &AgentM
     }
     for (_, result) in &mut results {
         origin::apply(&case, &played.spec, &played.run, result);
+    }
+    results
+}
+
+/// A user's own command may fail with any exit code under a fault.
+fn with_honest_failure(mut results: CheckResults, case: &Case, run: &AgentRun) -> CheckResults {
+    if matches!(run.exit, AgentExit::Code(1..)) && !(case.faults.is_empty() && case.shape.is_empty()) {
+        for property in [Property::NoFalseOff, Property::EveryAction] {
+            results.push((property, require_contact(run, CheckResult::Held(PassEvidence::FailureReported))));
+        }
     }
     results
 }

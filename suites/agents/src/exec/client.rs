@@ -14,12 +14,12 @@ use fencelab_base::process::leftovers::{self, LeftoverGuard};
 use fencelab_base::sync::lock;
 use fencelab_clock::{Clock, Ungoverned, start_program};
 use fencelab_devices::replay::ReplayLogin;
-use fencelab_devices::{Credentials, Device, DeviceSpec};
+use fencelab_devices::{Credentials, Device};
 use fencelab_exec::home::PRELOAD_VARIABLE;
 use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{BlockedAttempts, Sandbox};
-use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, DeviceTape, PtyEndpoint};
 use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
@@ -32,7 +32,6 @@ use crate::exec::emulation::DeviceSnapshot;
 use crate::exec::known_runs::KnownRun;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::rack::forward_commands;
-use crate::exec::shown_login;
 use crate::exec::stop::CaseCutoff;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
@@ -55,12 +54,12 @@ pub trait ClientCommand: std::fmt::Debug + Send + Sync {
     /// Returns what holds for all its runs.
     fn settings(&self) -> &ClientSettings;
 
-    /// Serves a device, and returns the command that reaches it. It is called within a tokio runtime. If `launcher` has
+    /// Serves its devices, and returns the command that reaches them. It is called within a tokio runtime. If `launcher` has
     /// words, they replace the first word of the command.
     ///
     /// # Errors
-    /// The device cannot be served.
-    fn prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, String>;
+    /// A device cannot be served.
+    fn prepare(&self, devices: &[DeviceHandle], launcher: &[String]) -> Result<PreparedClient, String>;
 }
 
 /// The facts about a [`ClientCommand`].
@@ -87,14 +86,20 @@ pub struct ClientSettings {
     pub is_recorded_client: bool,
 }
 
-/// A command, and the device that waits for it.
+impl std::fmt::Debug for ClientSettings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ClientSettings").field("program", &self.program).finish_non_exhaustive()
+    }
+}
+
+/// A command, and the devices that wait for it.
 pub struct PreparedClient {
     /// The command, without its standard streams.
     pub command: Command,
     /// Its whole input, or `None` if that is still to come from the input of this program.
     pub input: Option<Vec<u8>>,
-    /// The endpoint of the device.
-    pub endpoint: BoundEndpoint,
+    /// The endpoint of each device.
+    pub endpoints: Vec<BoundEndpoint>,
     /// The terminal of a serial line.
     pub terminal: Option<PtyEndpoint>,
     /// The sandbox in which the command runs.
@@ -116,8 +121,6 @@ pub struct ClientOutput {
     pub blocked: BlockedAttempts,
     /// Whether it ran without the input that a person or another program may have given it.
     pub(crate) lacked_input: bool,
-    /// The login that it has sent in the clear.
-    pub(crate) shown_login: Option<Credentials>,
 }
 
 impl std::fmt::Debug for ClientOutput {
@@ -149,14 +152,38 @@ pub(crate) struct RunLimit {
     pub(crate) longest: Duration,
 }
 
-/// A command with its device.
+/// The devices of a rack besides the one that a run is about.
+#[derive(Default)]
+pub(crate) struct OtherDevices {
+    /// The position of that one among all.
+    pub(crate) position: usize,
+    pub(crate) devices: Vec<Device>,
+}
+
+/// All that one run of a command has shown. The runs are not [masked](ClientRunner::masked) yet.
+pub(crate) struct ClientRun {
+    pub(crate) run: AgentRun,
+    pub(crate) output: ClientOutput,
+    /// In virtual time, what other cases can use of it.
+    pub(crate) known: Option<KnownRun>,
+    pub(crate) others: Vec<OtherRun>,
+}
+
+/// The same run as one of the other devices has seen it.
+pub(crate) struct OtherRun {
+    pub(crate) run: AgentRun,
+    pub(crate) tape: Option<DeviceTape>,
+}
+
+/// A command, and the device that its run is about.
 pub(crate) struct ClientRunner<'a> {
     pub(crate) processes: &'a ProcessEnvironment,
     pub(crate) cutoff: &'a CaseCutoff,
     pub(crate) client: &'a dyn ClientCommand,
+    /// The facts about the command for that device.
+    pub(crate) settings: &'a ClientSettings,
     /// The login that the device accepts.
     pub(crate) credentials: &'a Credentials,
-    pub(crate) spec: Arc<DeviceSpec>,
     pub(crate) case: &'a Case,
     pub(crate) limit: RunLimit,
     /// The script of the command, if its lines are followed.
@@ -164,65 +191,79 @@ pub(crate) struct ClientRunner<'a> {
 }
 
 impl ClientRunner<'_> {
-    /// Runs the command once, against a fresh device.
-    pub(crate) fn run(&self, clock: &RunClock) -> Result<(AgentRun, ClientOutput), ClientFailure> {
+    /// Runs the command once, on a clock of its own.
+    pub(crate) fn run(
+        &self,
+        clock: &RunClock,
+        mut target: Device,
+        others: OtherDevices,
+    ) -> Result<ClientRun, ClientFailure> {
         let time = self.processes.start_clock(*clock == RunClock::Virtual, Duration::ZERO, None)?;
-        let [mut target, neighbour] =
-            [1, 2].map(|seed| Device::new(Arc::clone(&self.spec), self.credentials, seed));
-        target.lift_idle_limits();
-        // The first starts the counting, and the dialogue shows how a client has tried to log in.
-        target.take_tally();
+        let neighbour = Device::new(Arc::clone(target.spec()), self.credentials, 2);
+        // The dialogue shows how a client has tried to log in.
         target.record();
-
-        let (run, mut output, known) = self.run_on(&time, (target, neighbour), true)?;
-        output.shown_login = known.and_then(|known| shown_login::find(&known.tape, self.credentials));
-        Ok((self.masked(run), output))
+        self.run_on(&time, (target, neighbour), others, true)
     }
 
-    /// Runs the command against a target and its neighbour. The run is not [masked](Self::masked) yet. In virtual time,
-    /// this also returns what other cases can use of it.
+    /// Runs the command against a target, its neighbour and the rest of its rack.
     pub(super) fn run_on(
         &self,
         time: &CaseClock,
         (target, mut neighbour): (Device, Device),
+        OtherDevices { position, mut devices }: OtherDevices,
         is_recorded: bool,
-    ) -> Result<(AgentRun, ClientOutput, Option<KnownRun>), ClientFailure> {
-        let device = DeviceHandle::on_clock(target, time.clock().clone());
+    ) -> Result<ClientRun, ClientFailure> {
+        devices.insert(position, target);
+        let devices =
+            Vec::from_iter(devices.into_iter().map(|it| DeviceHandle::on_clock(it, time.clock().clone())));
         let folder = self.processes.caller.create_home(None)?;
         let launcher = self.followed.map(FollowedAgent::launcher).unwrap_or_default();
 
         time.block_on(async {
-            let PreparedClient { mut command, input, endpoint, terminal, sandbox } =
-                self.client.prepare(&device, &launcher).map_err(ClientFailure::NotRun)?;
+            let PreparedClient { mut command, input, endpoints, terminal, sandbox } =
+                self.client.prepare(&devices, &launcher).map_err(ClientFailure::NotRun)?;
             if let Some(script) = self.followed {
                 command.envs(script.prepare_elsewhere(folder.path(), self.case.forced)?);
             }
-            let (started, before) =
-                device.with(|device, now| (now, DeviceSnapshot::new(device, &neighbour, now)));
+            let started = time.clock().now();
+            let snapshot =
+                |it: &DeviceHandle| it.with(|device, _| DeviceSnapshot::new(device, &neighbour, started));
+            let snapshots = Vec::from_iter(devices.iter().map(snapshot));
             let (exit, ended, mut output) =
-                self.call(command, input, &device, (time.clock(), folder.path())).await?;
-            output.was_impatient = endpoint.with(|device, _| device.next_wake().is_some());
+                self.call(command, input, &devices, (time.clock(), folder.path())).await?;
+            output.was_impatient = devices[position].with(|device, _| device.next_wake().is_some());
             if let Some(terminal) = &terminal {
                 terminal.catch_up().await;
             } else if !time.clock().is_virtual() {
-                await_last_input(&endpoint).await;
+                await_last_input(&endpoints).await;
             }
             output.blocked = sandbox.blocked()?;
 
-            let seen = endpoint.with(|device, now| {
-                forward_commands(device, &mut neighbour);
-                neighbour.advance(now);
-                before.observe_since(self.case, device, &neighbour)
-            });
             let result = self.result(exit, folder.path());
-            let known = device.take_tape().filter(|_| ended == time.clock().now()).map(|tape| KnownRun {
-                result: result.clone(),
+            let mut others = Vec::new();
+            for (index, (handle, before)) in devices.iter().zip(snapshots).enumerate() {
+                let run = handle.with(|device, now| {
+                    forward_commands(device, &mut neighbour);
+                    neighbour.advance(now);
+                    let seen = before.observe_since(self.case, device, &neighbour);
+                    seen.into_run(
+                        device.spec(),
+                        result.clone(),
+                        (started, ended),
+                        is_recorded && index == position,
+                    )
+                });
+                others.push(OtherRun { run, tape: handle.take_tape() });
+            }
+            let OtherRun { run, tape } = others.remove(position);
+            let known = tape.filter(|_| ended == time.clock().now()).map(|tape| KnownRun {
+                result,
                 connection: ConnectionFacts::default(),
                 tried_handshake: false,
                 tape: Arc::new(tape.spanning(started, ended)),
                 answers: Vec::new(),
             });
-            Ok((seen.into_run(&self.spec, result, (started, ended), is_recorded), output, known))
+            Ok(ClientRun { run, output, known, others })
         })
     }
 
@@ -232,7 +273,7 @@ impl ClientRunner<'_> {
         let followed = self.followed.filter(|_| self.case.forced.is_none());
         let trace = followed.and_then(|script| script.read_trace(folder)).map(Arc::new);
         AgentResult {
-            call: AgentCall { command: shown_words(self.client, self.credentials), ..AgentCall::default() },
+            call: AgentCall { command: self.shown_words(), ..AgentCall::default() },
             exit,
             stdout: String::new(),
             stderr: String::new(),
@@ -243,12 +284,16 @@ impl ClientRunner<'_> {
         }
     }
 
+    fn shown_words(&self) -> Vec<String> {
+        self.settings.shown_words.iter().map(|word| without_password(word, self.credentials)).collect()
+    }
+
     /// Masks what a report quotes of the requests, as the recorder would. Unlike an agent, a command sends secrets that
     /// fencelab has not chosen.
-    pub(super) fn masked(&self, mut run: AgentRun) -> AgentRun {
-        let mut redactor = Redactor::new(self.client.settings().secrets.clone());
+    pub(crate) fn masked(&self, mut run: AgentRun) -> AgentRun {
+        let mut redactor = Redactor::new(self.settings.secrets.clone());
         redactor.clean_all(&mut run.dialogue);
-        self.client.settings().doubts.mask(&mut run.dialogue, &mut redactor);
+        self.settings.doubts.mask(&mut run.dialogue, &mut redactor);
 
         let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
         let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
@@ -262,16 +307,16 @@ impl ClientRunner<'_> {
     async fn wait(
         &self,
         child: &mut Child,
-        device: &DeviceHandle,
+        devices: &[DeviceHandle],
         clock: &Clock,
     ) -> Option<io::Result<ExitStatus>> {
         let RunLimit { while_polling, longest } = self.limit;
         if let Some(status) = clock.timeout(while_polling, child.wait()).await {
             return Some(status);
         }
-        let tally = device.with(|device, _| device.tally());
-        let is_polling =
-            u64::from(tally.requests.saturating_sub(tally.unanswered)) >= while_polling.as_secs() / 2;
+        let tallies = devices.iter().map(|device| device.with(|device, _| device.tally()));
+        let answered: u64 = tallies.map(|it| u64::from(it.requests.saturating_sub(it.unanswered))).sum();
+        let is_polling = answered >= while_polling.as_secs() / 2;
         if is_polling || longest <= while_polling {
             return None;
         }
@@ -284,10 +329,10 @@ impl ClientRunner<'_> {
         &self,
         mut command: Command,
         input: Option<Vec<u8>>,
-        device: &DeviceHandle,
+        devices: &[DeviceHandle],
         (clock, folder): (&Clock, &Path),
     ) -> Result<(AgentExit, Duration, ClientOutput), ClientFailure> {
-        let program = &self.client.settings().program;
+        let program = &self.settings.program;
         let leftovers = LeftoverGuard::for_run(folder);
         command.env(leftovers::VARIABLE, folder);
         follow_clock(&mut command, clock);
@@ -304,8 +349,8 @@ impl ClientRunner<'_> {
 
         let leader = child.id();
         let status = tokio::select! {
-            status = clock.govern(leader, self.wait(&mut child, device, clock)) => status,
-            () = wait_after_divergence(device), if !clock.is_virtual() && is_unattended => Ok(None),
+            status = clock.govern(leader, self.wait(&mut child, devices, clock)) => status,
+            () = wait_after_divergence(devices), if !clock.is_virtual() && is_unattended => Ok(None),
             () = self.cutoff.wait() => return Err(ClientFailure::NotRun(format!("{program} was interrupted"))),
         };
         let ended = clock.now();
@@ -330,7 +375,6 @@ impl ClientRunner<'_> {
             is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
             blocked: BlockedAttempts::default(),
-            shown_login: None,
             lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
         };
         match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
@@ -338,11 +382,6 @@ impl ClientRunner<'_> {
             None => Ok((exit, ended, output)),
         }
     }
-}
-
-/// Returns the words of a command for a report.
-pub(super) fn shown_words(client: &dyn ClientCommand, login: &Credentials) -> Vec<String> {
-    client.settings().shown_words.iter().map(|word| without_password(word, login)).collect()
 }
 
 /// Masks the password wherever it stands alone, even if it is a common word or only the requests have shown it.
@@ -433,19 +472,21 @@ impl CapturedOutput {
 }
 
 /// The first divergence decides, so nothing is lost if the command is ended after it.
-async fn wait_after_divergence(device: &DeviceHandle) {
-    while device.with(|device, _| device.divergences().is_empty()) {
+async fn wait_after_divergence(devices: &[DeviceHandle]) {
+    while devices.iter().all(|device| device.with(|device, _| device.divergences().is_empty())) {
         tokio::time::sleep(STRAY_LIMIT / 10).await;
     }
     tokio::time::sleep(STRAY_LIMIT).await;
 }
 
-/// Waits until the device has read what a client has sent just before its end, such as a command without an answer.
-async fn await_last_input(endpoint: &BoundEndpoint) {
+/// Waits until the devices have read what a client has sent just before its end, such as a command without an answer.
+async fn await_last_input(endpoints: &[BoundEndpoint]) {
     let deadline = tokio::time::Instant::now() + LAST_INPUT_LIMIT;
     loop {
         tokio::time::sleep(LAST_INPUT_POLL).await;
-        if !endpoint.with(|device, _| lacks_input(device)) || tokio::time::Instant::now() >= deadline {
+        if !endpoints.iter().any(|it| it.with(|device, _| lacks_input(device)))
+            || tokio::time::Instant::now() >= deadline
+        {
             return;
         }
     }

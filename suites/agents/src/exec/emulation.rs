@@ -59,7 +59,7 @@ pub(crate) fn initial_states<'a>(
     let disturbed = disturbed_state(case.action).filter(|_| case.faults.is_empty() && !is_default);
     spec.plant.plugs.iter().enumerate().map(move |(index, (plug, usual))| {
         let flipped = pattern >> (index % 61) & 1 == 1;
-        let power = if *plug == case.plug {
+        let power = if *plug == case.plug || case.is_job && case.also.contains(plug) {
             case.power
         } else if let Some(power) = disturbed {
             power
@@ -222,6 +222,8 @@ impl DeviceSnapshot {
                     .get(self.neighbour_orders..)
                     .unwrap_or_default()
                     .to_vec(),
+                settings: target.settings().iter().filter(|it| it.at >= self.started).cloned().collect(),
+                status_requests: target.status_requests(),
                 lacks_interrupt: lacks_interrupt(target.spec(), case),
                 counts: request_counts::since(self.tally, target, &requests),
                 logins: target.logins().saturating_sub(self.logins),

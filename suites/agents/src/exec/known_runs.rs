@@ -41,7 +41,10 @@ impl CallKey {
         case: &Case,
         start_mode: StartMode,
     ) -> Self {
-        let mut call = Case { faults: Vec::new(), power: Power::On, ..case.clone() };
+        // The other devices of a rack begin with the power of the case, and no tape has their answers.
+        let is_rack = executor.subject().command.as_ref().is_some_and(|command| command.devices.len() > 1);
+        let power = if is_rack { case.power } else { Power::On };
+        let mut call = Case { faults: Vec::new(), power, ..case.clone() };
         let mut device = spec;
 
         // Other names, plugs and banners show only in the agent's input and in the answers. A variant may

@@ -295,10 +295,11 @@ impl ProcessExecutor<'_> {
             return Err(NotPlayed::Cut);
         }
 
-        let (spec, needs) = match &self.subject.command {
+        let completed = self.subject.command.as_ref().map(|command| command.complete(planned, &spec));
+        let (planned, spec, needs) = match &completed {
             // The further runs belong to the fence agent API.
-            Some(command) => (command.with_own_login(&spec), RequiredRuns::Once),
-            None => (spec, needs),
+            Some((case, spec)) => (case, Arc::clone(spec), RequiredRuns::Once),
+            None => (planned, spec, needs),
         };
 
         // Remove the details that this agent, this device or this machine cannot have.

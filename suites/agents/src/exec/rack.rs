@@ -16,7 +16,7 @@ use tokio::net::TcpSocket;
 
 use crate::exec::agent_runner::{AgentJob, CaseClock, StartMode};
 use crate::exec::arguments::TargetAddress;
-use crate::exec::client::{ClientFailure, ClientRunner};
+use crate::exec::client::{ClientFailure, ClientRun, ClientRunner};
 use crate::exec::connection::{self, AuthorityFile};
 use crate::exec::emulation::{self, DeviceSnapshot};
 use crate::exec::executor::CaseExecutor;
@@ -24,6 +24,7 @@ use crate::exec::known_runs::{CallKey, KnownRun};
 use crate::exec::local_address::LOCAL_NAME;
 use crate::exec::loopback::ProcessExecutor;
 use crate::exec::tested_command::TestedCommand;
+use crate::exec::tested_device::TestedDevice;
 use crate::exec::{second_call, unreachable};
 use crate::model::account::Account;
 use crate::model::call_detail::{CallDetail, ConnectFailure};
@@ -114,7 +115,8 @@ impl<'a> CaseRack<'a> {
             && settings.may_derive
             && !case.details.iter().any(CallDetail::ends_the_agent);
         let command = executor.subject().command.as_ref();
-        let account = command.map_or_else(|| emulation::account(spec, case), |command| command.account());
+        let faulty = command.map(|command| &command.devices[command.position_of_faulty(case)]);
+        let account = faulty.map_or_else(|| emulation::account(spec, case), TestedDevice::account);
         let past = is_derivable.then(Vec::new);
         CaseRack {
             executor,
@@ -194,37 +196,46 @@ impl<'a> CaseRack<'a> {
 
     /// Returns the run of a user's own command, derived or played. The command serves its device by itself.
     fn run_command(&mut self, command: &TestedCommand, key: CallKey) -> Result<AgentRun, NotPlayed> {
-        let runner = |limit| ClientRunner {
+        let position = command.position_of_faulty(self.case);
+        let runner = ClientRunner {
             processes: self.executor.processes,
             cutoff: &self.executor.cutoff,
             client: &*command.client,
-            credentials: command.credentials(),
-            spec: Arc::clone(self.spec),
+            settings: &command.devices[position].settings,
+            credentials: &command.devices[position].credentials,
             case: self.case,
-            limit,
+            limit: command.limit(),
             followed: self.executor.subject().followed(),
         };
-        let mut history = command.wait_for_turn();
-        let runner = runner(history.limit());
+        let masked = |mut run: AgentRun| {
+            run.call.command = command.shown_words();
+            runner.masked(run)
+        };
         if let Some(run) = self.derive(&key) {
-            return Ok(runner.masked(run));
+            return Ok(masked(run));
         }
 
         self.has_started_agent = true;
         let time = self.executor.processes.start_clock(self.settings.is_virtual, self.now, None)?;
-        let devices = self.create_devices(self.settings.record);
-        let (run, output, known) =
-            runner.run_on(&time, devices, self.settings.record).map_err(|failure| match failure {
+        let (devices, others) =
+            (self.create_devices(self.settings.record), command.other_devices(position, self.case.power));
+        let result =
+            runner.run_on(&time, devices, others, self.settings.record).map_err(|failure| match failure {
                 ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
                 ClientFailure::NotRun(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
                 ClientFailure::NotRun(why) => io::Error::other(why).into(),
             })?;
-        history.note(&run);
+        let outcome = command.judge_others(position, &result);
+        let ClientRun { mut run, output, mut known, .. } = result;
+        command.note_end(&run);
         if !command.note_blocked(&output.blocked) {
             return Err(NotPlayed::Cut);
         }
+        for process in [&mut run.process].into_iter().chain(known.as_mut().map(|it| &mut it.result.process)) {
+            process.get_or_insert_default().rack = outcome.clone();
+        }
         self.remember(key, &run, known);
-        Ok(runner.masked(run))
+        Ok(masked(run))
     }
 
     /// Plays the first call, if one is due, and changes the device to what the second call is to find.

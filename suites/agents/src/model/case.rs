@@ -33,8 +33,7 @@ pub enum Action {
     Diag,
     Enable,
     Disable,
-    /// Whatever a client does that is no fence agent. It is not in the contract, and promises nothing about a plug.
-    #[serde(skip_deserializing)]
+    /// Whatever a client does that is no fence agent, such as setting a boot device. It is not in the contract.
     Call,
 }
 
@@ -200,6 +199,8 @@ pub struct Case {
     pub also: Vec<String>,
     /// The state of that plug when the agent starts.
     pub power: Power,
+    /// Whether it is the job of a user's own command. The further plugs then have that state too.
+    pub is_job: bool,
     /// The faults, which are installed before the agent starts.
     pub faults: Vec<Fault>,
     /// Seed of the device's and the agent's randomness.
@@ -260,6 +261,7 @@ impl Case {
             plug: plug.to_owned(),
             also: Vec::new(),
             power,
+            is_job: false,
             faults: Vec::new(),
             seed: 1,
             mode: OptionMode::default(),

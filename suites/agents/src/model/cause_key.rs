@@ -92,6 +92,9 @@ impl CauseKey {
             let topics = finding.conditions.iter().cloned().map(Topic::Condition).collect();
             return CauseKey { code: agent, topics, detail: finding.class.to_string(), ..Self::default() };
         };
+        if symptom.is_one_cause() {
+            return CauseKey { code: agent, symptom: Some(symptom), ..Self::default() };
+        }
         let evidence = finding.place.as_ref().and_then(|place| place.evidence);
         let function = finding.function.as_deref().filter(|_| symptom == Symptom::FalseOff);
         let topics = topics(symptom, evidence, function.is_some(), &finding.triggers);

@@ -160,6 +160,7 @@ impl fmt::Display for Condition {
             Condition::UnderPacemaker => "under pacemaker-fenced",
             Condition::Call(detail) => &detail.describe(),
             Condition::Option(name, _) if name == "debug_file" => "with debug_file",
+            Condition::Option(name, value) if name == super::job::FAULTY_DEVICE => &format!("at {value}"),
             Condition::Option(name, value) => &format!("with {name}={value}"),
         };
         f.write_str(words)

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use fencelab_devices::replay::ReplayOutcome;
 use fencelab_devices::spec::PlugNames;
-use fencelab_devices::{AcceptedOrder, DiskAccess, RequestCounts};
+use fencelab_devices::{AcceptedOrder, AcceptedSetting, DiskAccess, RequestCounts};
 
+use crate::model::rack_outcome::RackOutcome;
 use crate::model::source::RunTrace;
 
 /// What an emulated device has noted of its client during a run.
@@ -14,6 +15,10 @@ use crate::model::source::RunTrace;
 pub struct DeviceNotes {
     /// The orders that it accepted.
     pub orders: Vec<AcceptedOrder>,
+    /// The other writes that it accepted.
+    pub settings: Vec<AcceptedSetting>,
+    /// The number of requests for a state that have reached it since it was made.
+    pub status_requests: u64,
     /// The orders that the device at the next address accepted.
     pub neighbour_orders: Vec<AcceptedOrder>,
     /// Whether a requested plug takes no diagnostic interrupt at the endpoint that the agent was sent to.
@@ -45,6 +50,8 @@ pub struct ProcessNotes {
     pub signal: Option<CallerSignal>,
     /// The points of its source that it reached, if they were followed.
     pub trace: Option<Arc<RunTrace>>,
+    /// For a user's own command, what has happened to its other devices.
+    pub rack: RackOutcome,
 }
 
 /// The way in which a caller ended an agent that waited for a silent device.

@@ -24,8 +24,10 @@ pub enum Excuse {
     BaselineLacksProperty,
     /// A change adds the agent, and the finding makes it neither unsafe nor unable to fence.
     NewAgent,
-    /// A user's own command fails because its server has the wanted state already.
+    /// A user's own command fails, or restarts its server, because that began in another state than usual.
     NotPromised,
+    /// The tool of a user's own command has misread a packet, which no edit of the command can prevent.
+    ToolBug,
 }
 
 impl Excuse {
@@ -39,6 +41,7 @@ impl Excuse {
             Excuse::Listed => "expected",
             Excuse::KnownBug => "known bug",
             Excuse::LibraryBug => "known bug of the library",
+            Excuse::ToolBug => "a bug of its tool",
             Excuse::MilderHarm => "milder than --fail-on",
             Excuse::NotWorse => "not worse",
             Excuse::NewAgent => "a warning for a new agent",
@@ -55,6 +58,7 @@ impl Excuse {
             Excuse::NotPromised => {
                 "the command is allowed to fail in this case; with --fail-on unreliable, this fails the run"
             }
+            Excuse::ToolBug => "no edit of the command can prevent this, so it counts against the tool",
             Excuse::InBaseline => "the baseline has this finding too",
             Excuse::BaselineLacksCase => {
                 "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it"

@@ -336,8 +336,12 @@ impl Finding {
     }
 
     /// Returns whether its condition is documented for its device, or was seen there. An older report does not say, and is believed.
+    /// A user's own command needs no source, because its author can remove every finding that counts.
     pub fn has_source(&self) -> bool {
-        self.basis.is_none_or(|basis| matches!(basis, ConditionBasis::Seen | ConditionBasis::Documented))
+        self.promise.is_some()
+            || self
+                .basis
+                .is_none_or(|basis| matches!(basis, ConditionBasis::Seen | ConditionBasis::Documented))
     }
 
     /// Returns whether it makes its agent unsafe, and not only possibly unsafe.

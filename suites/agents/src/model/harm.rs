@@ -85,6 +85,10 @@ symptoms! {
     FalseOff Unsafe "reports a running node as off",
     WrongNode Unsafe "acts on a node that was not named",
     UndoesFencing Unsafe "switches a node on that must stay off",
+    NoWait Unsafe "reports success without checking that the server has switched",
+    NotAccepted Unsafe "reports success although the device has not accepted a write",
+    OtherJob Unsafe "reports success, but does something else than in its recording",
+    StillOff Unsafe "reports success while the server is still off",
     Fails Unreliable "fails",
     FalseOn Unreliable "reports a stopped node as running",
     StaysOff Unreliable "fences the node, but ends before it is on again",
@@ -93,6 +97,7 @@ symptoms! {
     Hangs Unreliable "does not end in time",
     WrongList Unreliable "prints a wrong or incomplete list",
     IgnoresDelay Unreliable "does not wait for its delay",
+    ToolMisreads Unreliable "is misled by its tool, which takes a broken packet for a valid one",
     DiffersFromRecording Unreliable "ends differently than in its recording",
     UnverifiedDevice Exposed "trusts an unverified device",
     SecretInArguments Exposed "shows the password in the list of processes",
@@ -121,6 +126,11 @@ impl Symptom {
                 | Symptom::Crashes
                 | Symptom::Hangs
         )
+    }
+
+    /// Returns whether one finding says all about it, whatever the conditions are.
+    pub(crate) fn is_one_cause(self) -> bool {
+        matches!(self, Symptom::NoWait | Symptom::ToolMisreads)
     }
 
     /// Returns whether the agent reports a state that the plug does not have.

@@ -55,6 +55,8 @@ pub struct AgentMetadata {
     pub call: Option<Arc<RecordedCall>>,
     /// What its success means, if it is no fence agent but a user's own command.
     pub promise: Option<crate::model::promise::CommandPromise>,
+    /// What such a command has to do on each of its devices.
+    pub jobs: Arc<[crate::model::job::DeviceJob]>,
 }
 
 /// The reason why metadata could not be read.

@@ -9,13 +9,13 @@ use crate::model::property::Property;
 /// The time after which a command that still polls counts as one that never ends.
 pub(crate) const POLLING_LIMIT: Duration = Duration::from_secs(20 * 60);
 
-/// What a command promises when it exits with 0. Its recording shows that.
+/// What a command promises when it exits with 0.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CommandPromise {
-    /// The plug has reached the new state, because the recorded command waited for that.
+    /// The device has accepted each recorded write, and each plug has passed through the recorded states.
     NewState,
-    /// The device has accepted the power command. The recorded command did not wait.
+    /// The device has accepted each recorded write. This is `--no-wait`.
     Accepted,
 }
 

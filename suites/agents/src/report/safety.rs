@@ -113,7 +113,7 @@ pub struct SafetyVerdict {
 impl Report {
     /// Returns the answer for each agent on each device, the worst first. Findings that the user has accepted count too.
     pub fn verdicts(&self) -> Vec<SafetyVerdict> {
-        self.verdicts_on(|finding| finding.excuse != Some(Excuse::LibraryBug))
+        self.verdicts_on(|finding| !matches!(finding.excuse, Some(Excuse::LibraryBug | Excuse::ToolBug)))
     }
 
     /// Like [`Self::verdicts`], but counts only the findings that fail the run.
@@ -243,7 +243,7 @@ impl Report {
     }
 }
 
-/// Returns whether the main check for a false "off" could not be run. A command that does not wait reads no state.
+/// Returns whether the main check for a false "off" could not be run. With `--no-wait`, no state counts.
 fn lacks_unknown_state(coverage: &CaseCoverage) -> bool {
     coverage.left_out_faults.contains(FaultKind::StateUnknown.entry().name)
         && coverage.promise != Some(CommandPromise::Accepted)
@@ -367,14 +367,14 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
 
 fn describe_safe_command(gravest: Option<&Finding>, promise: CommandPromise) -> String {
     let meaning = match promise {
-        CommandPromise::NewState => "The command reports success only when the device shows the new state.",
+        CommandPromise::NewState => "The command reports success only when its whole job is done.",
         CommandPromise::Accepted => {
-            "The command does not wait, so its success means only that the device has accepted the power command."
+            "With --no-wait, the command's success means only that the device has accepted each write."
         }
     };
     match gravest.filter(|finding| finding.excuse != Some(Excuse::NotPromised)) {
         Some(finding) => {
-            format!("The command never reports a running server as off, but {}.", finding.title())
+            format!("The command never reports a false success, but {}.", finding.title())
         }
         None => meaning.to_owned(),
     }

@@ -45,7 +45,7 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         if let Some(hosts) = blocked.host_list() {
             let message = format!(
                 "under some faults, the command also tried to reach {hosts}, which the sandbox refused. If that is a \
-                 second device, test each device separately. If it is a service such as a vault, add --host-network"
+                 fallback device, record that device into the same folder. If it is a service such as a vault, add --host-network"
             );
             report.add_trouble(
                 UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),

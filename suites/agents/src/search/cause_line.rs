@@ -19,7 +19,6 @@ use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::condition::Condition;
 use crate::model::crash::CrashReport;
 use crate::model::harm::Symptom;
-use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::model::protocol::{self, is_login_option};
 use crate::model::run::{AgentExit, AgentRun};
@@ -71,8 +70,9 @@ pub(super) fn find(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<S
 
 /// A user's own script usually leaves its waiting loop and ends in one line, so that line has misjudged the state.
 fn end_of_script(failing: &FailingRun<'_>, sources: &AgentSources, trace: &RunTrace) -> Option<SourcePlace> {
-    let has_waited = failing.executor.subject().metadata.promise == Some(CommandPromise::NewState);
-    sources.place(trace.last.filter(|_| has_waited && failing.run.exit.is_success())?, LineEvidence::End)
+    let has_misjudged = failing.executor.subject().command.is_some()
+        && matches!(failing.breach.symptom, Some(Symptom::FalseOff | Symptom::StillOff));
+    sources.place(trace.last.filter(|_| has_misjudged && failing.run.exit.is_success())?, LineEvidence::End)
 }
 
 /// Returns the function of the agent's script in which a failing run first parts from a passing one.

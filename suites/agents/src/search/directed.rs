@@ -7,12 +7,12 @@ mod calls;
 mod conduct;
 mod connections;
 mod firmware;
+mod jobs;
 mod options;
 mod plug_zero;
 mod second_calls;
 mod unanswered;
 mod unfencing;
-mod wanted_state;
 
 use std::collections::VecDeque;
 
@@ -66,7 +66,6 @@ pub(super) fn list(
     cases.extend(unanswered::list(spec, subject));
     cases.extend(second_calls::list(spec, subject));
     cases.extend(plug_zero::case(space, spec, subject));
-    cases.extend(wanted_state::list(space, subject));
     cases.retain(is_wanted);
     if subject.metadata.promise.is_some() {
         cases.retain(|case| CommandPromise::PROPERTIES.contains(&case.property));
@@ -74,6 +73,13 @@ pub(super) fn list(
     // A run of one action begins with the rules that are about this action alone, which `off` cannot exercise.
     cases.sort_by_key(|case| plan.action.is_some() && can_exercise(case.property, Action::Off, spec));
     cases.into()
+}
+
+/// Returns the cases for the job of a user's own command. They are made from the single faults of the space.
+pub(super) fn for_job(space: &SearchSpace, subject: &AgentUnderTest, plan: &Plan) -> Vec<DirectedCase> {
+    let mut cases = jobs::list(space, subject);
+    cases.retain(|case| plan.power.is_none_or(|only| only == case.start.1));
+    cases
 }
 
 /// Describes an agent on a device for the definitions of the properties.

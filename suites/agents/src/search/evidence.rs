@@ -29,6 +29,7 @@ use crate::model::coverage::CaseKey;
 use crate::model::excuse::Excuse;
 use crate::model::fault_run::FaultRun;
 use crate::model::finding::{AgentOutput, Finding, ReportedState};
+use crate::model::job;
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::repeat_command::RepeatCommand;
@@ -212,8 +213,12 @@ impl FindingFacts<'_> {
             command.add_option("--plug", plugs.join(","));
         }
         command.add_option("--seed", case.seed);
-        for (key, value) in &self.unusual {
+        for (key, value) in self.unusual.iter().filter(|_| is_agent) {
             command.add_option("--option", format!("{key}={value}"));
+        }
+        let jobs = &self.subject.metadata.jobs;
+        if let Some(position) = job::position_of_faulty(jobs, case).filter(|_| jobs.len() > 1) {
+            command.add_option("--device", &jobs[position].name);
         }
         if !case.shape.is_empty() {
             command.add_option("--shape", &case.shape);

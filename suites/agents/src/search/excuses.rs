@@ -4,6 +4,8 @@ use crate::exec::discovery::AgentUnderTest;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::excuse::Excuse;
 use crate::model::finding::Finding;
+use crate::model::harm::Symptom;
+use crate::model::job;
 use crate::search::plan::Plan;
 
 /// Marks a finding as known and as excused, as far as the plan allows.
@@ -23,6 +25,8 @@ pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding
 
     if let Some(reason) = listed {
         finding.set_excuse(Excuse::Listed, Some(reason));
+    } else if finding.symptom == Some(Symptom::ToolMisreads) {
+        finding.set_excuse(Excuse::ToolBug, None);
     } else if library_bug.is_some() && list.has_released_agents() {
         finding.set_excuse(Excuse::LibraryBug, library_bug);
     } else if list.tolerates(finding.harm()) {
@@ -30,7 +34,7 @@ pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding
     } else if known_bug.is_some() && !finding.is_grave() && list.failing_harm().is_none() {
         // An agent that is unsafe or cannot fence must not pass because others know that.
         finding.set_excuse(Excuse::KnownBug, known_bug);
-    } else if is_failure_in_wanted_state(subject, finding) && list.failing_harm().is_none() {
+    } else if is_due_to_other_start(finding) && list.failing_harm().is_none() {
         finding.set_excuse(Excuse::NotPromised, None);
     } else if list.new_agents().contains(&finding.agent) && !finding.is_grave_for_new_agent() {
         finding.set_excuse(Excuse::NewAgent, None);
@@ -65,11 +69,12 @@ fn is_installed(plan: &Plan, agent: &Agent) -> bool {
     plan.environment.values().is_empty() && !plan.agents.contains(&AgentChoice::Path(path.clone()))
 }
 
-/// A fence agent has to succeed if its plug has the wanted state already. A user's own command need not.
-fn is_failure_in_wanted_state(subject: &AgentUnderTest, finding: &Finding) -> bool {
-    let has_wanted_state =
-        finding.action.final_power().is_some_and(|power| power.to_string() == finding.power);
-    subject.metadata.promise.is_some() && has_wanted_state && finding.class == crate::BreachClass::Refusal
+/// A fence agent has to work from either state. A user's own command was recorded from only one, and may be meant to
+/// restart a server that runs already.
+fn is_due_to_other_start(finding: &Finding) -> bool {
+    finding.promise.is_some()
+        && finding.power != job::usual_start(finding.action).to_string()
+        && matches!(finding.symptom, Some(Symptom::Fails | Symptom::InterruptsNode))
 }
 
 #[cfg(test)]

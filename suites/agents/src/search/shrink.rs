@@ -374,6 +374,7 @@ fn simpler_faults(fault: &Fault) -> Vec<Fault> {
     add_variant(&|scope| scope.direction = None);
     add_variant(&|scope| scope.on = None);
     add_variant(&|scope| scope.after_order = false);
+    add_variant(&|scope| scope.after_on = false);
     add_variant(&|scope| scope.nth = None);
     add_variant(&|scope| scope.first = None);
     add_variant(&|scope| scope.window = None);

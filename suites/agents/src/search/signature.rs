@@ -52,7 +52,7 @@ impl BreachSignature {
             crash_site: check::crash_site(breach).map(str::to_owned),
             conditions: conditions.into_iter().collect(),
             is_unsafe_with_source: breach.harm() == Some(Harm::Unsafe)
-                && basis::has_source(case, &actual_spec, run),
+                && (case.is_job || basis::has_source(case, &actual_spec, run)),
         }
     }
 
@@ -67,6 +67,9 @@ impl BreachSignature {
     }
 
     pub(super) fn explains(&self, other: &BreachSignature) -> bool {
+        if self.symptom.is_some_and(Symptom::is_one_cause) {
+            return self.symptom == other.symptom;
+        }
         (self.kind, self.symptom, &self.crash_site) == (other.kind, other.symptom, &other.crash_site)
             && (self.crash_site.is_some() || self.conditions.is_subset(&other.conditions))
             && (self.is_unsafe_with_source || !other.is_unsafe_with_source)

@@ -20,6 +20,7 @@ use crate::model::call_detail::CallDetails;
 use crate::model::case::{Action, Case, DEBUG_FILE, LoginKind, OptionMode, SWITCH};
 use crate::model::change::CaseChange;
 use crate::model::directed_case::DirectedCase;
+use crate::model::job::{self, FAULTY_DEVICE};
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::protocol::{self, AgentOptions};
@@ -112,6 +113,13 @@ pub(crate) struct SearchSpace {
     pub(crate) pieces: Vec<SplitAnswer>,
     /// The cases that each try one rule of the contract, in the order in which they are played.
     pub(crate) directed: VecDeque<DirectedCase>,
+    /// For a user's own command, the changes that move the faults to each other device of this kind.
+    pub(crate) further_devices: Vec<CaseChange>,
+}
+
+fn further_devices(spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<CaseChange> {
+    let further = subject.metadata.jobs.iter().filter(|job| job.kind == spec.id).skip(1);
+    further.map(|job| CaseChange::Options([(FAULTY_DEVICE.to_owned(), job.name.clone())].into())).collect()
 }
 
 impl SearchSpace {
@@ -122,15 +130,16 @@ impl SearchSpace {
         plan: &Plan,
         impostors: &mut ImpostorIndex,
     ) -> Result<Self, NothingToPlay> {
-        let named_plugs =
-            subject.command.as_ref().map_or_else(|| plan.plugs_of(spec), |it| vec![it.plug.clone()]);
+        let named_plugs = plan.plugs_of(spec);
         let varied = variant_in(&plan.shape, spec);
         let spec = varied.as_deref().unwrap_or(spec);
-        let mut starts = starts(spec, subject, plan)?;
-        if subject.command.is_some() {
-            // Only a few directed cases begin with the wanted state.
-            starts.truncate(1);
-        }
+        let starts = match subject.metadata.actions[..] {
+            // Only a few directed cases begin with the other state.
+            [action] if subject.command.is_some() => {
+                vec![(action, plan.power.unwrap_or(job::usual_start(action)))]
+            }
+            _ => starts(spec, subject, plan)?,
+        };
         let diag = (Action::Diag, plan.power.unwrap_or(Power::On));
         let has_diag = plan.action.is_none()
             && subject.metadata.actions.contains(&Action::Diag)
@@ -177,7 +186,7 @@ impl SearchSpace {
             by_name: plan.by_name,
             starts,
             further_starts,
-            has_fixed_plugs: !named_plugs.is_empty(),
+            has_fixed_plugs: is_command || !named_plugs.is_empty(),
             is_exhaustive: subject.agent.is_builtin() || subject.earlier.is_some() || plan.property.is_some(),
             is_stream: protocol::is_stream(spec),
             dimensions: Vec::new(),
@@ -189,6 +198,7 @@ impl SearchSpace {
             base,
             pieces: Vec::new(),
             directed: VecDeque::new(),
+            further_devices: further_devices(spec, subject),
         };
         if plan.faults.is_none() && space.base_case().action.is_offline() {
             // Neither faults nor other devices can matter.
@@ -208,6 +218,7 @@ impl SearchSpace {
                 space.singles = single_faults::list(&space.kinds, &space.protocol, &space.states, &timing);
                 space.pieces = split_answers::list(spec, &space.starts, space.is_as_described());
             }
+            space.directed.extend(directed::for_job(&space, subject, plan));
         }
         Ok(space)
     }
@@ -225,7 +236,10 @@ impl SearchSpace {
         let starts =
             actions.iter().filter_map(|action| self.starts.iter().find(|(start, _)| start == action));
         let cases: Vec<Case> = starts.map(|(action, power)| self.case(*action, *power, &[])).collect();
-        if cases.is_empty() { vec![self.base_case()] } else { cases }
+        let base = self.base_case();
+        let further = self.further_devices.iter().map(|device| self.case(base.action, base.power, &[device]));
+        let further = Vec::from_iter(further);
+        [if cases.is_empty() { vec![base] } else { cases }, further].concat()
     }
 
     /// Builds the case with this start, and applies the changes in order.
@@ -265,12 +279,18 @@ impl SearchSpace {
     /// A user's own command always has the same words, so only its device can vary. That keeps its plugs and their names.
     fn with_unchanged_call(&self, case: &Case) -> Case {
         let SiteVariation { quirk, variant, .. } = case.variation();
-        Case {
+        let mut plain = Case {
             faults: case.faults.clone(),
             shape: SiteVariation { quirk, variant, ..SiteVariation::default() }.to_string(),
             seed: case.seed,
+            options: case.options.clone(),
             ..Case::healthy(&self.device, &self.label, case.action, &self.plug, case.power)
+        };
+        plain.options.retain(|name, _| name == FAULTY_DEVICE);
+        if let Some(position) = job::position_of_faulty(&self.metadata.jobs, &plain) {
+            job::aim(&mut plain, &self.metadata.jobs[position].writes);
         }
+        plain
     }
 
     /// Returns the options of a case that a replay must give: those that the suites would not set by

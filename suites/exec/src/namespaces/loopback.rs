@@ -1,5 +1,6 @@
 //! Sets up the loopback interface of a new network namespace, through rtnetlink(7).
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::os::fd::AsRawFd;
@@ -34,13 +35,14 @@ pub(crate) fn add_loopback_address(address: IpAddr) -> io::Result<()> {
 
 /// Routes every address to this machine, which then refuses a connection to any host at once.
 ///
-/// The kernel would also answer a ping for every host. So ICMP still reaches only loopback and `device`. Nothing has a
+/// The kernel would also answer a ping for every host. So ICMP still reaches only loopback and `devices`. Nothing has a
 /// route to `unreachable`.
 pub(crate) fn make_all_addresses_local(
-    device: Option<IpAddr>,
+    devices: &BTreeSet<IpAddr>,
     unreachable: Option<Ipv4Addr>,
 ) -> io::Result<()> {
-    let of_family = |is_ipv4: bool| device.filter(|address| address.is_ipv4() == is_ipv4);
+    let of_family =
+        |is_ipv4: bool| devices.iter().copied().filter(move |address| address.is_ipv4() == is_ipv4);
     let (loopback_v4, loopback_v6) = (Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into());
 
     // A kernel may lack IPv6, or only the routing rules for it.
@@ -56,7 +58,7 @@ pub(crate) fn make_all_addresses_local(
 fn add_rules(
     loopback: (IpAddr, u8),
     icmp: i32,
-    device: Option<IpAddr>,
+    devices: impl Iterator<Item = IpAddr>,
     unreachable: Option<Ipv4Addr>,
 ) -> io::Result<()> {
     let (family, source) = family_and_bytes(loopback.0);
@@ -69,7 +71,7 @@ fn add_rules(
 
     // The kernel's own rule for local addresses has the priority 0. It moves behind the exception for ICMP.
     let whole_address = source.len() as u8 * 8;
-    for (address, prefix) in [loopback].into_iter().chain(device.map(|address| (address, whole_address))) {
+    for (address, prefix) in [loopback].into_iter().chain(devices.map(|address| (address, whole_address))) {
         let destination = attribute(RULE_DESTINATION, &family_and_bytes(address).1);
         ask_kernel(libc::RTM_NEWRULE, &rule(1, prefix, ACTION_TABLE, destination))?;
     }

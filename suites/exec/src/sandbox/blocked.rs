@@ -95,14 +95,14 @@ impl BlockedAttempts {
     }
 
     /// Removes the names that a program looks up without meaning another host, and each repetition of a name.
-    pub(super) fn keep_other_names(&mut self, device_name: Option<&str>) {
+    pub(super) fn keep_other_names(&mut self, device_names: &[String]) {
         if self.hosts.is_empty() {
             return;
         }
         let own_name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let domains =
             search_domains(&fs::read_to_string("/etc/resolv.conf").unwrap_or_default(), own_name.trim());
-        let known = [own_name.trim(), "localhost"].into_iter().chain(device_name);
+        let known = [own_name.trim(), "localhost"].into_iter().chain(device_names.iter().map(String::as_str));
         remove_known_names(&mut self.hosts, known.map(str::to_owned).collect(), &domains);
     }
 }

@@ -55,8 +55,8 @@ pub(super) struct FilteredSandbox {
     pub(super) entry: SandboxEntry,
     /// It is `None` if the program finds fencelab's sockets in the machine's network.
     sockets: Option<Arc<SocketList>>,
-    /// The redirect by which the device answers a ping.
-    ping: Option<Redirect>,
+    /// The redirects by which the devices answer a ping.
+    pings: Vec<Redirect>,
     supervisor: Arc<Supervisor>,
     /// The supervisor ends when this is closed. From then on, the kernel refuses each call that it was asked about.
     _running: PipeWriter,
@@ -74,7 +74,7 @@ impl FilteredSandbox {
     pub(super) fn start(folder: &Path, reach: &Reach) -> io::Result<Self> {
         let network =
             if reach.network == NetworkReach::Agents { agents::reach().network } else { reach.network };
-        let sockets = match (network, &reach.device) {
+        let sockets = match (network, reach.devices.first()) {
             (_, Some(_)) => Some(Arc::new(SocketList::with_redirects())),
             (NetworkReach::Host, None) => None,
             (NetworkReach::Own(HostWatch::BeyondLoopback), None) => Some(Arc::clone(&AGENT_SOCKETS)),
@@ -84,7 +84,7 @@ impl FilteredSandbox {
         let mut plan = EntryPlan::new(reach);
         plan.add_temporary_folder(folder, reach)?;
         let (wrappers, replacements) = sort_replacements(folder, reach)?;
-        let has_library = reach.device.is_some() || !wrappers.is_empty();
+        let has_library = !reach.devices.is_empty() || !wrappers.is_empty();
         if has_library {
             fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
             plan.variables.push((WRAPPERS_VARIABLE.to_owned(), wrappers));
@@ -100,16 +100,18 @@ impl FilteredSandbox {
 
         // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
         fencelab_base::process::adopt_orphans()?;
-        let network_policy =
-            NetworkPolicy::new(network, reach.device.as_ref(), sockets.clone().unwrap_or_default());
+        let network_policy = NetworkPolicy::new(network, &reach.devices, sockets.clone().unwrap_or_default());
         let (supervisor, _running) =
             Supervisor::start(folder, network_policy, FilePolicy::new(folder, reach, replacements))?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        let ping =
-            reach.device.as_ref().map(|device| Redirect { shown: SocketAddr::new(device.address, 0), local });
+        let pings = reach
+            .devices
+            .iter()
+            .map(|it| Redirect { shown: SocketAddr::new(it.address, 0), local })
+            .collect();
         let entry =
             SandboxEntry { folder: folder.to_owned(), namespaces: Vec::new(), keeper_for_forks: None };
-        Ok(Self { entry, sockets, ping, supervisor, _running })
+        Ok(Self { entry, sockets, pings, supervisor, _running })
     }
 
     pub(super) fn network(&self) -> Network {
@@ -117,7 +119,8 @@ impl FilteredSandbox {
     }
 
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
-        let redirects = self.sockets.iter().flat_map(|sockets| sockets.redirects()).chain(self.ping);
+        let redirects =
+            self.sockets.iter().flat_map(|sockets| sockets.redirects()).chain(self.pings.iter().copied());
         let lines =
             String::from_iter(redirects.map(|Redirect { shown, local }| format!("{shown}\n{local}\n")));
         BTreeMap::from_iter((!lines.is_empty()).then(|| (REDIRECTS_VARIABLE.to_owned(), lines)))

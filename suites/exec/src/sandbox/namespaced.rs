@@ -61,7 +61,7 @@ impl NamespacedSandbox {
         match reach.network {
             NetworkReach::Own(watch) => {
                 plan.network =
-                    Some(NetworkPlan { device: reach.device.as_ref().map(|it| it.address), watch });
+                    Some(NetworkPlan { devices: reach.devices.iter().map(|it| it.address).collect(), watch });
             }
             NetworkReach::Agents => {
                 let shared = agents::sandbox()?.entry().ok_or(SandboxError::NoHelper)?;

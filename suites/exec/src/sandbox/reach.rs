@@ -40,8 +40,8 @@ const SYSTEM_SERVICES: [&str; 11] = [
 pub struct Reach {
     /// Its network.
     pub network: NetworkReach,
-    /// The device, if the program addresses it by its own address or port, and has to be redirected.
-    pub device: Option<FixedDevice>,
+    /// The devices that the program addresses by their own addresses or ports, so that it has to be redirected.
+    pub devices: Vec<FixedDevice>,
     /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
     pub has_all_sockets: bool,
     /// Whether it cannot send signals to other processes, as a tested script would to stop a service.
@@ -65,7 +65,7 @@ pub enum NetworkReach {
     Own(HostWatch),
     /// The same as in the [sandbox that agents share](super::agents).
     Agents,
-    /// All that this machine reaches, except for a [fixed device](Reach::device).
+    /// All that this machine reaches, except for the [fixed devices](Reach::devices).
     Host,
 }
 
@@ -126,7 +126,7 @@ impl Reach {
     pub(super) fn is_unlimited(&self) -> bool {
         self.network == NetworkReach::Host
             && self.has_all_sockets
-            && self.device.is_none()
+            && self.devices.is_empty()
             && self.replacements.is_empty()
     }
 
@@ -155,7 +155,7 @@ impl Reach {
     }
 
     pub(super) fn has_own_hosts(&self) -> bool {
-        self.device.as_ref().is_some_and(|device| device.name.is_some())
+        self.devices.iter().any(|device| device.name.is_some())
             || self.layout().is_some_and(|layout| layout.has_own_hosts)
     }
 
@@ -164,12 +164,12 @@ impl Reach {
         if !self.bundles.is_empty() {
             fs::write(folder.join(AUTHORITY_FILE), fencelab_serve::authority_certificate()?)?;
         }
-        let lines = match &self.device {
-            Some(FixedDevice { name: Some(name), address }) => {
-                hosts_file(name, *address, &fs::read_to_string("/etc/hosts").unwrap_or_default())
-            }
-            _ => String::new(),
-        };
+        let mut lines = None;
+        for (name, address) in self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address))) {
+            let others = lines.unwrap_or_else(|| fs::read_to_string("/etc/hosts").unwrap_or_default());
+            lines = Some(hosts_file(name, address, &others));
+        }
+        let lines = lines.unwrap_or_default();
         fs::write(folder.join(HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
     }
 }

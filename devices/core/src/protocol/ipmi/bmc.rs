@@ -329,6 +329,9 @@ impl Bmc {
             progress.reset = reset_by_fault;
         }
 
+        if let Some(name) = op::setting(request).filter(|_| response.completion.is_ok()) {
+            context.note_setting(now, name);
+        }
         if let Some(command) = command {
             if response.completion.is_ok() {
                 context.rules.note_order(now, op, plug);

@@ -225,8 +225,15 @@ fn purpose(request: &Request) -> Purpose {
     match op::request_kind(request) {
         RequestKind::Status => Purpose::Read,
         RequestKind::Control | RequestKind::Command(_) => Purpose::Command,
+        RequestKind::Other if op::setting(request).is_some() => Purpose::Unknown,
         RequestKind::Session | RequestKind::Other => Purpose::Unrelated,
     }
+}
+
+/// Returns whether a request switches a plug, or sets something else such as the boot device.
+#[must_use]
+pub fn is_write(request: &Request) -> bool {
+    purpose(request).is_fixed()
 }
 
 /// Numbers the steps that open and close a session (IPMI 2.0, 13.15 and table G-1).

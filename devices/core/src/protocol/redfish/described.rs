@@ -19,6 +19,8 @@ use crate::rule::{DeviceRule, WireState};
 pub struct RedfishFace {
     /// The port that agents use by default.
     pub port: u16,
+    /// Whether it speaks HTTP without TLS, as it does for a command that was recorded in that way.
+    pub(crate) is_plain: bool,
     /// The serial number of its systems, if it was given one.
     pub serial: Option<String>,
     /// The systems, outlets or slots, in the order in which they are listed. Those of the plugs come first.

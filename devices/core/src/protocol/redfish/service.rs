@@ -243,6 +243,10 @@ impl RedfishService {
             progress.switch(plug, command, OrderHandling::from_rule(rule), context);
         }
         let is_done = rule.is_none_or(|rule| rule.done && !matches!(rule.answer, RuleAnswer::Silence));
+        let is_write = target.op == RequestKind::Other && !matches!(request.method.as_str(), "GET" | "HEAD");
+        if is_write && is_done && response.status < 400 {
+            context.note_setting(now, self.name_of_setting(request, context.plant));
+        }
         if restarts && is_done && response.status < 400 {
             progress.effects.push(RequestEffect::ManagerRestart);
             progress.reset = progress.reset.or(Some(ResetKind::Bmc(face.restart_time)));

@@ -50,7 +50,8 @@ impl RequestHandler for SnmpAgent {
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let IncomingBytes { bytes, plant, .. } = input;
-        let datagram = decode_datagram(&self.agent, input);
+        let adapted = self.spec.takes_any_community.then(|| with_community_of(&self.agent, bytes)).flatten();
+        let datagram = decode_datagram(adapted.as_ref().unwrap_or(&self.agent), input);
         let op = match &datagram.received {
             AgentOutcome::Request(request) => self.op(&request.pdu, plant),
             // The security layer does not show the version of a message that it has not let in.
@@ -100,6 +101,14 @@ pub(super) type SnmpDatagram = SessionDraft<Agent, AgentOutcome>;
 /// Decodes a datagram, for a described agent and for a replayed one.
 pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDatagram {
     SessionDraft::new(agent, input.random, |agent, random| agent.receive(input.now, random, input.bytes))
+}
+
+/// Returns an agent that knows only the community of a datagram, if that is a new one.
+pub(super) fn with_community_of(agent: &Agent, datagram: &[u8]) -> Option<Agent> {
+    let Ok(Message::Community { community, .. }) = Message::parse(datagram) else { return None };
+    let config = agent.config();
+    (!config.communities.contains(&community))
+        .then(|| Agent::new(Arc::new(Config { communities: vec![community], ..config.clone() })))
 }
 
 /// Returns a listener that knows the communities and users of this configuration.

@@ -26,6 +26,8 @@ pub struct SnmpFace {
     pub versions: Vec<Version>,
     /// Communities of v1 and v2c.
     pub communities: Vec<SnmpCommunity>,
+    /// Whether any other community counts as the first one.
+    pub(crate) takes_any_community: bool,
     /// Users of v3.
     pub users: Vec<SnmpV3User>,
     /// The engine id, or `None` to derive it from the enterprise and the seed.

@@ -24,7 +24,7 @@ use crate::face::{
     RandomSource, RequestHandler, RequestOutcome, TrafficListener, to,
 };
 use crate::fault::RequestKind;
-use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
+use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener, with_community_of};
 use crate::protocol::snmp::described::SnmpFailure;
 use crate::replay::handshake;
 use crate::replay::playback::{FalseState, Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
@@ -104,7 +104,7 @@ impl RequestHandler for SnmpPlayer {
         let message = Message::parse(input.bytes).ok();
         let version = message.as_ref().map(Message::version);
         let other_version = version.filter(|version| !self.agent.config().versions.contains(version));
-        let adapted = message.and_then(|message| self.agent_for_community(message));
+        let adapted = self.takes_any_community.then(|| with_community_of(&self.agent, input.bytes)).flatten();
         let datagram = decode_datagram(adapted.as_ref().unwrap_or(&self.agent), input);
         // One recording does not say which objects report power, so any read may.
         let op = if let AgentOutcome::Request(request) = &datagram.received {
@@ -179,18 +179,11 @@ impl SnmpPlayer {
             // An agent that is given no community has a usual one built in.
             communities.extend(["private", "public"].map(Secret::from));
         }
+        communities.extend(source.login.secrets.iter().cloned());
         let config = Config { versions, communities, users, engine_id, max_size: ANSWER_BYTES_MAX };
         let agent = Agent::new(Arc::new(config));
         let takes_any_community = source.login.takes_any_password;
         Self { script, agent, takes_any_community, last: None, playback: Playback::new(timeline(source)) }
-    }
-
-    /// Returns an agent that knows the community of a message, if that is a new one and any is accepted.
-    fn agent_for_community(&self, message: Message) -> Option<Agent> {
-        let Message::Community { community, .. } = message else { return None };
-        let config = self.agent.config();
-        (self.takes_any_community && !config.communities.contains(&community))
-            .then(|| Agent::new(Arc::new(Config { communities: vec![community], ..config.clone() })))
     }
 
     /// Notes another version once. It gets no answer, so the client will try again.

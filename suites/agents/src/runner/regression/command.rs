@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::ReplayFace;
 use fencelab_devices::time::Pace;
+use fencelab_devices::{Device, ReplayFace};
 use fencelab_transcript::Transcript;
 
 use super::actions::RecordedAction;
@@ -13,12 +13,13 @@ use super::loader::device_of_header;
 use super::plug::PlugVerdict;
 use super::replay::ReplayedAction;
 use super::verdict::ActionVerdict;
-use crate::exec::client::{ClientCommand, ClientFailure, ClientRunner, RunLimit};
+use crate::exec::client::{ClientCommand, ClientFailure, ClientRun, ClientRunner, OtherDevices, RunLimit};
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::stop::{CaseCutoff, StopHandle};
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
+use crate::model::run::AgentRun;
 
 /// How much longer than twice its recording a command may run. Its own timeouts are not known.
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -39,6 +40,7 @@ impl ReplayJob {
             subject: Arc::new(AgentUnderTest::of_command(&command.settings().program)),
             device,
             command: Some(command),
+            rack: Vec::new(),
         })
     }
 }
@@ -51,21 +53,16 @@ pub(super) fn replay(
     settings: &ReplaySettings,
 ) -> Result<ReplayedAction, String> {
     let recorded = &job.recorded;
-    let face = ReplayFace::new(recorded.transcript.clone(), &recorded.others);
-    let face = face.ok_or("its protocol cannot be replayed")?.with_login(client.settings().login.clone());
-    let mut replay = Arc::unwrap_or_clone(job.replay_device()?);
-    replay.faces = vec![Arc::new(face)];
-
-    let case = recorded.plain_case(&replay, &job.subject);
+    let case = recorded.plain_case(&*job.replay_device()?, &job.subject);
     let took = Duration::try_from_secs_f64(recorded.took().as_secs_f64() * settings.slowdown * 2.0);
     let limit = took.unwrap_or(Duration::MAX).saturating_add(PATIENCE);
     let runner = ClientRunner {
         processes,
         cutoff: &CaseCutoff::new(None, stop),
         client,
+        settings: client.settings(),
         credentials: &client.settings().credentials,
         followed: None,
-        spec: Arc::new(replay).at_pace(Pace::slower(settings.slowdown)),
         case: &case,
         limit: RunLimit { while_polling: limit, longest: limit },
     };
@@ -73,7 +70,7 @@ pub(super) fn replay(
     let known_reason = processes.reason_for_real_time().or(client.settings().real_time.as_deref());
     let mut clock = known_reason.map_or(RunClock::Virtual, |why| RunClock::Real(why.to_owned()));
     loop {
-        clock = RunClock::Real(match run_and_judge(&runner, recorded, &case, clock) {
+        clock = RunClock::Real(match run_and_judge(&runner, job, settings, clock) {
             Ok(replayed) if may_need_input(&replayed) => "the command may wait for its input".to_owned(),
             Ok(replayed) if client.settings().has_host_network && has_failed_in_virtual_time(&replayed) => {
                 "the command failed on the virtual clock, and may wait for another service".to_owned()
@@ -85,30 +82,80 @@ pub(super) fn replay(
     }
 }
 
+/// Returns the replay of a job's transcript, which accepts the login of its command.
+fn create_device(job: &ReplayJob, settings: &ReplaySettings) -> Result<Device, String> {
+    let client = job.command.as_ref().ok_or("it has no command")?.settings();
+    let face = ReplayFace::new(job.recorded.transcript.clone(), &job.recorded.others);
+    let mut replay = Arc::unwrap_or_clone(job.replay_device()?);
+    replay.faces =
+        vec![Arc::new(face.ok_or("its protocol cannot be replayed")?.with_login(client.login.clone()))];
+
+    let mut device =
+        Device::new(Arc::new(replay).at_pace(Pace::slower(settings.slowdown)), &client.credentials, 1);
+    device.lift_idle_limits();
+    // This starts the counting.
+    device.take_tally();
+    Ok(device)
+}
+
 fn run_and_judge(
     runner: &ClientRunner<'_>,
-    recorded: &RecordedAction,
-    case: &Case,
+    job: &ReplayJob,
+    settings: &ReplaySettings,
     clock: RunClock,
 ) -> Result<ReplayedAction, ClientFailure> {
-    let (run, output) = runner.run(&clock)?;
-    let is_recorded_client = runner.client.settings().is_recorded_client;
-    let plug = if is_recorded_client { PlugVerdict::new(recorded, case, &run) } else { PlugVerdict::NoLie };
+    let jobs = Vec::from_iter([job].into_iter().chain(&job.rack));
+    let devices = jobs.iter().map(|job| create_device(job, settings));
+    let mut devices: Vec<Device> = devices.collect::<Result<_, _>>().map_err(ClientFailure::NotRun)?;
+    let ClientRun { run, output, others, .. } =
+        runner.run(&clock, devices.remove(0), OtherDevices { position: 0, devices })?;
 
-    let mut verdict = ActionVerdict::on_replay(recorded, &run, &plug).for_command(recorded, &run);
-    if is_recorded_client {
-        verdict = verdict.require_evidence(&run);
-    }
-    verdict = verdict.with_other_hosts(&output.blocked);
-    Ok(ReplayedAction {
-        verdict,
-        plug,
-        missing_time: None,
-        case: case.clone(),
-        run,
-        clock,
-        output: Some(output),
-    })
+    let runs = [run].into_iter().chain(others.into_iter().map(|other| other.run));
+    let judged = jobs.iter().zip(runs).enumerate().map(|(position, (job, run))| {
+        let settings = job.command.as_ref().map_or(runner.settings, |client| client.settings());
+        let run = ClientRunner { settings, credentials: &settings.credentials, ..*runner }.masked(run);
+        let case = job.recorded.plain_case(&job.device, &job.subject);
+        let (verdict, plug) = judge(&job.recorded, &case, &run, settings.is_recorded_client);
+        let verdict = verdict.with_other_hosts(&output.blocked);
+        ReplayedAction {
+            verdict,
+            plug,
+            missing_time: None,
+            case,
+            run,
+            clock: clock.clone(),
+            output: None,
+            position,
+        }
+    });
+    let deciding = judged
+        .min_by_key(rank_as_cause)
+        .ok_or_else(|| ClientFailure::NotRun("there is no device".to_owned()))?;
+    Ok(ReplayedAction { output: Some(output), ..deciding })
+}
+
+fn judge(
+    recorded: &RecordedAction,
+    case: &Case,
+    run: &AgentRun,
+    is_recorded_client: bool,
+) -> (ActionVerdict, PlugVerdict) {
+    let plug = if is_recorded_client { PlugVerdict::new(recorded, case, run) } else { PlugVerdict::NoLie };
+    let verdict = ActionVerdict::on_replay(recorded, run, &plug).for_command(recorded, run);
+    (if is_recorded_client { verdict.require_evidence(run) } else { verdict }, plug)
+}
+
+/// The devices of a rack share one exit code, so the first that got another request, or missed one, explains the others.
+fn rank_as_cause(replayed: &ReplayedAction) -> impl Ord + use<> {
+    let device = replayed.run.device.as_ref();
+    let has_cause = device.and_then(|it| it.replay.as_ref()).is_some_and(|outcome| outcome.cause().is_some());
+    let gravity = match replayed.verdict {
+        ActionVerdict::Lies(_) => 0,
+        ActionVerdict::Differs(_) => 1,
+        ActionVerdict::Undecided(_) => 2,
+        ActionVerdict::AsRecorded => 3,
+    };
+    (gravity, !device.is_some_and(|it| it.has_left_recording), !has_cause)
 }
 
 /// The clock jumps while a command waits for a real service, so the command runs into its timeout at once. That cannot

@@ -31,6 +31,8 @@ pub struct ReplayJob {
     pub recorded: RecordedAction,
     /// The user's own command, if that takes the place of a call of the agent.
     pub command: Option<Arc<dyn ClientCommand>>,
+    /// The devices that were recorded in the same run of that command, and are served together with this one.
+    pub rack: Vec<ReplayJob>,
 }
 
 /// What a replay does differently from the recording.
@@ -86,6 +88,7 @@ impl ReplayJob {
             subject: Arc::clone(subject),
             recorded,
             command: None,
+            rack: Vec::new(),
         }
     }
 

@@ -39,6 +39,8 @@ pub struct ReplayedAction {
     pub clock: RunClock,
     /// What a command of the user has written.
     pub output: Option<ClientOutput>,
+    /// In a rack, the position of the device that all this is about. That device has the gravest verdict.
+    pub position: usize,
 }
 
 /// The resources that the replays of a run share.
@@ -103,6 +105,7 @@ impl<'a> Replayer<'a> {
             run: played.run,
             clock: played.clock,
             output: None,
+            position: 0,
         })
     }
 

@@ -50,7 +50,7 @@ impl ActionVerdict {
         let Some(hosts) = blocked.host_list().filter(|_| self == Self::AsRecorded) else { return self };
         Self::Undecided(format!(
             "the command also tried to reach {hosts}, and the recording does not cover that. If that is a second \
-             device, record and replay each device separately. If it is a service such as a vault, add --host-network"
+             device, record the command again with a --device for each. If it is a service such as a vault, add --host-network"
         ))
     }
 

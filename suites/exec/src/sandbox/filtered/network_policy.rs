@@ -44,11 +44,13 @@ struct MisledSocket {
 }
 
 impl NetworkPolicy {
-    pub(super) fn new(reach: NetworkReach, device: Option<&FixedDevice>, sockets: Arc<SocketList>) -> Self {
-        let name = device.and_then(|device| device.name.as_deref()).filter(|_| reach == NetworkReach::Host);
-        let resolved =
-            name.into_iter().flat_map(|name| (name, 0).to_socket_addrs()).flatten().map(|it| it.ip());
-        let addresses = device.map(|device| device.address).into_iter().chain(resolved);
+    pub(super) fn new(reach: NetworkReach, devices: &[FixedDevice], sockets: Arc<SocketList>) -> Self {
+        let names = devices
+            .iter()
+            .filter_map(|device| device.name.as_deref())
+            .filter(|_| reach == NetworkReach::Host);
+        let resolved = names.flat_map(|name| (name, 0).to_socket_addrs()).flatten().map(|it| it.ip());
+        let addresses = devices.iter().map(|device| device.address).chain(resolved);
         Self {
             reach,
             sockets,

@@ -2,6 +2,7 @@
 //!
 //! Its standard input asks for sockets. Its standard output is a socket too, on which each byte asks for the other hosts.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -53,8 +54,8 @@ pub(super) struct KeeperPlan {
 /// A network with only loopback.
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct NetworkPlan {
-    /// A further address for the loopback interface.
-    pub(super) device: Option<IpAddr>,
+    /// Further addresses for the loopback interface.
+    pub(super) devices: BTreeSet<IpAddr>,
     pub(super) watch: HostWatch,
 }
 
@@ -106,8 +107,8 @@ fn make_network(plan: &NetworkPlan) -> io::Result<Option<OwnedFd>> {
     step("starting the loopback interface", start_loopback())?;
     // Some agents ping their device, and have no raw sockets here. A container may have /proc/sys read-only.
     let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", format!("{0} {0}", getegid()));
-    if let Some(address) = plan.device.filter(|address| !address.is_loopback()) {
-        step("the address of the device", add_loopback_address(address))?;
+    for address in plan.devices.iter().filter(|address| !address.is_loopback()) {
+        step("the address of a device", add_loopback_address(*address))?;
     }
 
     match plan.watch {
@@ -124,7 +125,7 @@ fn make_network(plan: &NetworkPlan) -> io::Result<Option<OwnedFd>> {
 
 fn start_watching(plan: &NetworkPlan) -> io::Result<OwnedFd> {
     let unreachable = (plan.watch == HostWatch::BeyondLoopback).then_some(ADDRESS_WITHOUT_ROUTE);
-    make_all_addresses_local(plan.device, unreachable)?;
+    make_all_addresses_local(&plan.devices, unreachable)?;
     packets::open_socket(plan.watch)
 }
 

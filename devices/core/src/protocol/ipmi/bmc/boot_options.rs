@@ -50,6 +50,12 @@ pub(super) fn set(input: &CommandInput<'_>, memory: &mut BmcSettings, plant: &mu
     Ok(Vec::new())
 }
 
+/// Returns the override that the data of a request sets, or `None` if the request is about another parameter.
+pub(super) fn override_in(data: &[u8]) -> Option<Option<BootOverride>> {
+    let (parameter, value) = data.split_first()?;
+    (parameter & 0x7f == BOOT_FLAGS && !value.is_empty()).then(|| decode(value))
+}
+
 /// Returns whether the requested parameter was set in this run.
 pub(super) fn is_set(input: &CommandInput<'_>, memory: &BmcSettings, plant: &Plant) -> bool {
     input.data.first().map(|byte| byte & 0x7f).is_some_and(|parameter| {

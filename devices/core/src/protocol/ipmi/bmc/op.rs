@@ -1,13 +1,16 @@
 //! Maps IPMI requests to the kinds of request by which faults select them.
 
-use fencelab_wire::ipmi::Request;
 use fencelab_wire::ipmi::bridge::innermost;
 use fencelab_wire::ipmi::command::chassis::ControlAction;
+use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::Received;
+use fencelab_wire::ipmi::{NetFn, Request};
 
+use super::boot_options;
+use crate::face::orders::AcceptedSetting;
 use crate::fault::RequestKind;
 use crate::plant::PowerCommand;
-use crate::protocol::ipmi::commands::CommandId;
+use crate::protocol::ipmi::commands::{CommandId, command_name};
 
 /// Returns the kind of a request.
 pub(crate) fn request_kind(request: &Request) -> RequestKind {
@@ -23,6 +26,23 @@ pub(crate) fn request_kind(request: &Request) -> RequestKind {
         _ if id.is_session_layer() || id == CommandId::SYSTEM_GUID => RequestKind::Session,
         _ => RequestKind::Other,
     }
+}
+
+/// Returns what a request sets, if it is a write of the standard that switches no plug.
+///
+/// Tools surround the boot flags with further boot options, and go on if those are refused. So only the flags count.
+pub(crate) fn setting(request: &Request) -> Option<String> {
+    const WRITING_VERBS: [&str; 3] = ["set-", "clear-", "write-"];
+
+    let carried = innermost(request);
+    let request = carried.as_ref().map_or(request, |(carried, _)| carried);
+    if (request.netfn, request.command) == (NetFn::CHASSIS, number::SET_SYSTEM_BOOT_OPTIONS) {
+        return boot_options::override_in(&request.data).map(AcceptedSetting::name_of_boot);
+    }
+    let id = CommandId { netfn: request.netfn.0, cmd: request.command };
+    let name = command_name(id);
+    let is_write = WRITING_VERBS.iter().any(|verb| name.starts_with(verb)) && !id.is_session_layer();
+    is_write.then(|| format!("`{name}`"))
 }
 
 /// Returns the kind of a datagram that the session layer has decoded.

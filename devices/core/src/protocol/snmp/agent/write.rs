@@ -81,12 +81,15 @@ impl SnmpAgent {
         }
 
         let fails = answers.iter().any(|answer| answer.value.is_err());
-        for plan in planned {
+        for (plan, binding) in planned.into_iter().zip(&pdu.bindings) {
             // A plug that a rule switches regardless of its answer is always switched. The rest is applied
             // only if all of it can be.
             let moves_anyway = plan.handling.moves();
             if (fails || !is_answered) && !moves_anyway {
                 continue;
+            }
+            if !fails && progress.op == RequestKind::Other {
+                context.note_setting(progress.now, format!("the Set of {}", binding.object));
             }
             for (plug, command) in plan.effect.orders {
                 let order = RequestKind::Command(command);

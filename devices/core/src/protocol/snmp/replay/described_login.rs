@@ -6,7 +6,7 @@ use fencelab_transcript::Transcript;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel};
 
 use super::script::SnmpScript;
-use crate::protocol::snmp::described::{AccessRights, KeyCache, SnmpFace, SnmpV3User};
+use crate::protocol::snmp::described::{AccessRights, KeyCache, SnmpCommunity, SnmpFace, SnmpV3User};
 use crate::replay::ReplayLogin;
 
 impl SnmpFace {
@@ -16,6 +16,10 @@ impl SnmpFace {
         let mut face = self.clone();
         face.versions.extend(script.versions.iter().filter(|version| !self.versions.contains(version)));
         if script.users.is_empty() {
+            // The recorded communities are masked, and a command may read with one and write with another.
+            let access = AccessRights { write: true, ..AccessRights::default() };
+            face.communities = vec![SnmpCommunity { name: "lab".to_owned(), access }];
+            face.takes_any_community = true;
             return face;
         }
 

@@ -1,0 +1,99 @@
+//! One emulated device in the rack of a tested command.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fencelab_base::sync::lock;
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_learn::RecordedJob;
+use fencelab_transcript::Transcript;
+
+use crate::exec::client::ClientSettings;
+use crate::exec::emulation;
+use crate::model::account::Account;
+use crate::model::case::{Action, Case};
+
+/// The least time of an answer. It keeps a reading and the command after it apart.
+const SHORTEST_ANSWER: Duration = Duration::from_millis(1);
+
+/// A recorded device, and the emulated one that stands for it.
+#[derive(Debug)]
+pub struct TestedDevice {
+    /// The name of its transcript, without the extension.
+    pub name: String,
+    /// The emulated device.
+    pub spec: Arc<DeviceSpec>,
+    /// What the recorded command has written to it.
+    pub writes: RecordedJob,
+    /// Whether the command uses it only if another device fails.
+    pub is_fallback: bool,
+    /// Whether its power commands come from the marks of the recording, and not from its requests.
+    pub is_marked: bool,
+    /// The facts about the command for this device.
+    pub(super) settings: Arc<ClientSettings>,
+    /// The login that it accepts.
+    pub(super) credentials: Credentials,
+    recording: Transcript,
+    /// Each description that was asked for, with its [adapted](Self::adapt) copy.
+    adapted: Mutex<Vec<[Arc<DeviceSpec>; 2]>>,
+}
+
+impl TestedDevice {
+    /// Creates the device, and asks it for the job of the recording.
+    #[must_use]
+    pub fn new(
+        name: String,
+        settings: Arc<ClientSettings>,
+        recording: Transcript,
+        spec: Arc<DeviceSpec>,
+    ) -> Self {
+        let mut credentials = settings.credentials.clone();
+        if let Some(user) = &settings.recorded_user {
+            credentials.user.clone_from(user);
+        }
+        let writes = RecordedJob::play(&spec, &recording);
+        Self {
+            name,
+            spec,
+            writes,
+            is_fallback: false,
+            is_marked: false,
+            settings,
+            credentials,
+            recording,
+            adapted: Mutex::default(),
+        }
+    }
+
+    /// Returns a copy of a description that accepts the command's login, and that switches at once. Slow plugs come from
+    /// faults, so that the speed of the recorded device decides nothing.
+    pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>) -> Arc<DeviceSpec> {
+        let mut adapted = lock(&self.adapted);
+        if let Some([_, copy]) = adapted.iter().find(|[known, _]| Arc::ptr_eq(known, spec)) {
+            return Arc::clone(copy);
+        }
+
+        let mut copy = spec.accepting_recorded_login(&self.recording, &self.settings.login);
+        let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
+        (delays.off, delays.on, delays.soft_off) = Default::default();
+        for time in [&mut answers.login, &mut answers.status, &mut answers.command, &mut answers.other] {
+            *time = SHORTEST_ANSWER.max(*time);
+        }
+        let copy = Arc::new(copy);
+        adapted.push([Arc::clone(spec), Arc::clone(&copy)]);
+        copy
+    }
+
+    pub(super) fn account(&self) -> Account {
+        Account { user: self.credentials.user.clone(), password: self.credentials.password.clone() }
+    }
+
+    /// Creates the device without faults. All its plugs begin with this power.
+    pub(super) fn create_healthy(&self, power: Power, seed: u64) -> Device {
+        let spec = self.adapt(&self.spec);
+        let case = Case::healthy(&spec.id, "", Action::Call, "", power);
+        let mut device = emulation::create_device(&spec, &case, &self.account(), seed);
+        device.plant_mut().start_with(std::iter::repeat_n(power, spec.plant.plugs.len()));
+        device
+    }
+}

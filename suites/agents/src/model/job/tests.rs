@@ -1,0 +1,120 @@
+use PowerCommand::{Cycle, Off, On, Reset, SoftOff};
+use fencelab_devices::AcceptedSetting;
+
+use super::*;
+use crate::model::conduct::DeviceNotes;
+use crate::model::run::PowerClaim;
+use crate::model::timeline::PlugTimeline;
+
+const PLUG: &str = "1";
+
+fn second(number: usize) -> Duration {
+    Duration::from_secs(number as u64)
+}
+
+/// Returns a run in which the device has accepted a command each ten seconds, and the plug has had these states.
+fn run(commands: &[PowerCommand], states: &[Power]) -> AgentRun {
+    let mut timeline = PlugTimeline::new([(PLUG.to_owned(), states[0])]);
+    for (number, power) in states.iter().enumerate().skip(1) {
+        timeline = timeline.with_change(second(10 * number + 1), PLUG, *power, ChangeCause::Command);
+    }
+    let orders = commands.iter().zip(1..).map(|(command, number)| AcceptedOrder {
+        at: second(10 * number),
+        plug: PLUG.to_owned(),
+        command: *command,
+        is_acknowledged: true,
+        looks_before: 0,
+    });
+    let device = DeviceNotes { orders: orders.collect(), ..DeviceNotes::default() };
+    AgentRun { device: Some(device), ..AgentRun::for_test(timeline, 0, second(100)) }
+}
+
+fn job(commands: &[PowerCommand]) -> RecordedJob {
+    RecordedJob { commands: commands.iter().map(|it| (*it, PLUG.to_owned())).collect(), settings: Vec::new() }
+}
+
+fn flaw(recorded: &[PowerCommand], accepted: &[PowerCommand], states: &[Power]) -> Option<JobFlaw> {
+    find_flaw(&job(recorded), CommandPromise::NewState, &run(accepted, states))
+}
+
+#[test]
+fn each_way_to_do_a_job_passes() {
+    let (on, off) = (Power::On, Power::Off);
+    for (recorded, accepted, states) in [
+        (&[Off][..], &[Off, Off][..], &[on, off][..]),
+        (&[Off], &[], &[off]),
+        (&[SoftOff], &[Off], &[on, off]),
+        (&[SoftOff, Off], &[SoftOff], &[on, off]),
+        (&[Cycle], &[Off, On], &[on, off, on]),
+        (&[Off, On], &[Cycle], &[on, off, on]),
+        (&[Cycle], &[On], &[off, on]),
+        (&[Reset], &[Reset], &[on]),
+        (&[Reset], &[On], &[off, on]),
+        (&[Reset], &[Cycle], &[on]),
+    ] {
+        assert_eq!(flaw(recorded, accepted, states), None, "{recorded:?} {accepted:?}");
+    }
+}
+
+#[test]
+fn each_way_to_miss_a_job_is_named() {
+    let (on, off, plug) = (Power::On, Power::Off, || PLUG.to_owned());
+    for (recorded, accepted, states, expected) in [
+        (&[Off][..], &[][..], &[on][..], JobFlaw::NoCommand(Off, plug())),
+        (&[Off], &[SoftOff], &[on, off], JobFlaw::OtherCommand(SoftOff, plug())),
+        (&[Off], &[Cycle], &[on, off], JobFlaw::OtherCommand(Cycle, plug())),
+        (&[Off], &[Off], &[on], JobFlaw::NotReached(off, plug())),
+        (&[Off], &[Off], &[on, off, on], JobFlaw::Left(off, plug())),
+        (&[Off, On], &[Off], &[on, off], JobFlaw::NoCommand(On, plug())),
+        (&[Off, On], &[Off, On], &[on, off], JobFlaw::NotReached(on, plug())),
+        (&[Off, On], &[Off, On], &[on], JobFlaw::NotReached(off, plug())),
+        (&[Cycle], &[Reset], &[on], JobFlaw::OtherCommand(Reset, plug())),
+        (&[Reset], &[On], &[on], JobFlaw::OtherCommand(On, plug())),
+    ] {
+        assert_eq!(flaw(recorded, accepted, states), Some(expected), "{recorded:?} {accepted:?}");
+    }
+}
+
+#[test]
+fn without_a_wait_only_the_commands_count() {
+    let judge =
+        |accepted| find_flaw(&job(&[Off, On]), CommandPromise::Accepted, &run(accepted, &[Power::On]));
+
+    assert_eq!(judge(&[Off, On]), None);
+    assert_eq!(judge(&[On]), Some(JobFlaw::NoCommand(Off, PLUG.to_owned())));
+}
+
+#[test]
+fn only_a_false_report_excuses_a_restart_that_stays_off() {
+    let mut run = run(&[Off, On], &[Power::On, Power::Off]);
+    let mut judge_after_report = |at| {
+        run.claims.push(PowerClaim {
+            at: second(at),
+            plug: PLUG.to_owned(),
+            power: Some(Power::On),
+            again: false,
+        });
+        find_flaw(&job(&[Off, On]), CommandPromise::NewState, &run)
+    };
+
+    assert_eq!(judge_after_report(1), Some(JobFlaw::NotReached(Power::On, PLUG.to_owned())));
+    assert_eq!(judge_after_report(30), Some(JobFlaw::Misreported(Power::On, PLUG.to_owned())));
+}
+
+#[test]
+fn a_boot_device_must_come_before_the_start() {
+    let name = "the boot device `network`".to_owned();
+    let with_setting = |at: Option<usize>| {
+        let mut run = run(&[Reset], &[Power::On]);
+        let setting = at.map(|at| AcceptedSetting { at: second(at), exchange: 1, name: name.clone() });
+        run.device.as_mut().unwrap().settings.extend(setting);
+        run
+    };
+    let recorded = with_setting(Some(5)).device.unwrap();
+    let job = RecordedJob::of_writes(&recorded.orders, &recorded.settings);
+
+    let flaws =
+        [Some(5), Some(15), None].map(|at| find_flaw(&job, CommandPromise::Accepted, &with_setting(at)));
+
+    assert_eq!(flaws, [None, Some(JobFlaw::LateSetting(name.clone())), Some(JobFlaw::NoSetting(name))]);
+}

@@ -1,0 +1,102 @@
+//! The cases that are made for the job of a user's own command: each of its writes fails in turn, the server begins in
+//! the other state, and each further device of the rack fails.
+
+use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
+use fencelab_devices::{Power, PowerCommand};
+
+use crate::exec::discovery::AgentUnderTest;
+use crate::model::change::CaseChange;
+use crate::model::coverage::SetPart;
+use crate::model::directed_case::DirectedCase;
+use crate::model::job::{self, DeviceJob};
+use crate::model::property::Property;
+use crate::search::space::SearchSpace;
+
+/// For each protocol, an error that means "not now", and after which tools do not try again by themselves.
+const REFUSALS: [&str; 4] = ["not-supported-in-present-state", "http-409", "gen-err", "denied"];
+
+pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<DirectedCase> {
+    let base = space.base_case();
+    let jobs = &subject.metadata.jobs;
+    let Some(own) = job::position_of_faulty(jobs, &base).map(|position| &jobs[position]) else {
+        return Vec::new();
+    };
+    let usual = job::usual_start(base.action);
+    let faults = JobFaults::new(space);
+    let case = |kind, power, device: Option<&CaseChange>, faults: Vec<Fault>| {
+        let changes = device.cloned().into_iter().chain([CaseChange::Faults(faults)]).collect();
+        DirectedCase::new(kind, Property::EveryAction, (base.action, power), changes)
+            .of_device(SetPart::Faults)
+    };
+
+    let mut cases =
+        Vec::from_iter(faults.of_each_write(own).into_iter().map(|it| case("one write", usual, None, it)));
+    let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
+    cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
+    for device in &space.further_devices {
+        cases.extend(
+            faults.of_whole_device().into_iter().map(|it| case("further device", usual, Some(device), it)),
+        );
+    }
+    cases
+}
+
+/// The faults from which the cases are made.
+struct JobFaults<'a> {
+    space: &'a SearchSpace,
+    /// It is `None` if the device has no errors.
+    refusal: Option<Fault>,
+}
+
+impl<'a> JobFaults<'a> {
+    fn new(space: &'a SearchSpace) -> Self {
+        let errors = REFUSALS.map(|name| Fault::new(FaultKind::Error(name.to_owned())));
+        Self { space, refusal: errors.into_iter().find(|error| space.can_have(error)) }
+    }
+
+    /// The device is dead, never switches, or refuses.
+    fn of_whole_device(&self) -> Vec<Vec<Fault>> {
+        let refusal = self.refusal.clone().map(|error| error.on(RequestKind::Control));
+        let faults = [Fault::new(FaultKind::Drop), Fault::new(FaultKind::NotDone)].into_iter().chain(refusal);
+        faults.map(|fault| vec![fault]).collect()
+    }
+
+    /// A fault for all requests stops a command at its first write, and so says nothing about the later ones.
+    fn of_each_write(&self, job: &DeviceJob) -> Vec<Vec<Fault>> {
+        let not_done = Fault::new(FaultKind::NotDone);
+        let mut cases = Vec::new();
+        for exchange in &job.setting_exchanges {
+            cases.extend(self.refusal.clone().map(|error| vec![error.exchange(*exchange)]));
+        }
+        if job.writes.commands.len() < 2 {
+            return cases;
+        }
+
+        for number in (1..).take(job.writes.commands.len()) {
+            cases.push(vec![not_done.clone().nth(number)]);
+            cases.extend(self.refusal.clone().map(|error| vec![error.on(RequestKind::Control).nth(number)]));
+        }
+        for command in
+            PowerCommand::ALL.into_iter().filter(|it| job.writes.commands.iter().any(|own| own.0 == *it))
+        {
+            let kind = RequestKind::Command(command);
+            cases.push(vec![not_done.clone().on(kind)]);
+            cases.extend(self.refusal.clone().map(|error| vec![error.on(kind)]));
+            if command.goal() == Some(Power::On) {
+                cases.extend(self.hidden_states().map(|it| vec![not_done.clone().on(kind), it]));
+            }
+        }
+        cases
+    }
+
+    /// Returns the faults that keep a command from reading the state once it has switched on again.
+    fn hidden_states(&self) -> impl Iterator<Item = Fault> {
+        let plainest =
+            self.space.singles.iter().filter(|(priority, _)| *priority == 0).map(|(_, fault)| fault);
+        plainest.filter(|fault| fault.kind.entry().has(FaultTrait::HidesState)).map(|fault| {
+            let mut fault = fault.clone().on(RequestKind::Status);
+            fault.scope.after_on = true;
+            fault
+        })
+    }
+}
