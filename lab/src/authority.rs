@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 use std::{fs, io};
 
 use fencelab_exec::trust::{AUTHORITY_NAME, BUNDLES, CA_VARIABLES};
@@ -27,16 +28,24 @@ fn is_own_certificate(text: &str) -> bool {
 
 /// Adds the lab's authority to those that a command trusts. A password script may need the others.
 pub(crate) fn trust(command: &mut Command) -> io::Result<()> {
+    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
+    let folder = match FOLDER.get() {
+        Some(folder) => folder,
+        None => write_bundles().map(|folder| FOLDER.get_or_init(|| folder))?,
+    };
+    command.envs(CA_VARIABLES.map(|name| (name, folder.join(name))));
+    Ok(())
+}
+
+/// Returns a folder with a bundle for each variable that names one.
+fn write_bundles() -> io::Result<PathBuf> {
     let folder = scratch::folder_until_exit()?;
     let certificate = fencelab_serve::authority_certificate()?;
     for name in CA_VARIABLES {
         let named = [name].into_iter().chain(CA_VARIABLES).filter_map(std::env::var_os);
         let mut files = named.map(PathBuf::from).chain(BUNDLES.map(PathBuf::from));
         let others = files.find_map(|file| fs::read(file).ok()).unwrap_or_default();
-
-        let path = folder.join(name);
-        fs::write(&path, [certificate.as_bytes(), &others].concat())?;
-        command.env(name, path);
+        fs::write(folder.join(name), [certificate.as_bytes(), &others].concat())?;
     }
-    Ok(())
+    Ok(folder)
 }

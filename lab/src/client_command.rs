@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, ExitStatus};
+use std::sync::OnceLock;
 
 use anyhow::{Context, anyhow};
 use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
@@ -63,10 +64,16 @@ pub(crate) fn hide_ssh_settings(command: &mut Command) -> Result<(), VerbError> 
 }
 
 fn try_hide_ssh_settings(command: &mut Command) -> std::io::Result<()> {
+    // All runs preload the same file, so that they can share a warm interpreter.
+    static LIBRARY: OnceLock<Option<HomeLibrary>> = OnceLock::new();
     command.env_remove("SSH_AUTH_SOCK");
 
     let home = scratch::program_folder_until_exit()?;
-    if let Some(library) = HomeLibrary::install(&home)? {
+    let library = match LIBRARY.get() {
+        Some(library) => library,
+        None => HomeLibrary::install(&home).map(|library| LIBRARY.get_or_init(|| library))?,
+    };
+    if let Some(library) = library {
         let others = credentials::variable(PRELOAD_VARIABLE);
         command.env(PRELOAD_VARIABLE, library.preload_after(others.as_deref())).env(HOME_VARIABLE, home);
     }

@@ -50,7 +50,7 @@ impl ReportKind {
     /// its meaning, and the second when one is added.
     pub(crate) const fn format(self) -> &'static str {
         match self {
-            Self::Test => "1.17",
+            Self::Test => "1.18",
             Self::Compare => "1.4",
             Self::BenchAgent => "1.3",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,

@@ -1,5 +1,6 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
+mod jobs;
 mod scripts;
 mod trust;
 mod under_faults;

@@ -13,6 +13,7 @@ pub(crate) mod admission;
 pub(crate) mod agent_runner;
 pub mod arguments;
 pub(crate) mod client;
+mod client_process;
 pub(crate) mod connection;
 pub mod discovery;
 pub(crate) mod emulation;

@@ -109,7 +109,7 @@ pub(crate) fn prepare_temporary_folder() {
 #[derive(Debug)]
 pub struct Sandbox {
     protection: Protection,
-    device_names: Vec<String>,
+    reach: Reach,
     folder: Option<TempDir>,
 }
 
@@ -127,7 +127,7 @@ impl Sandbox {
     /// # Errors
     /// This machine cannot enforce the reach.
     pub fn start(reach: &Reach) -> Result<Self, SandboxError> {
-        let unprotected = Self { protection: Protection::None, device_names: Vec::new(), folder: None };
+        let unprotected = Self { protection: Protection::None, reach: reach.clone(), folder: None };
         if !has_helper() && reach.layout().is_some() {
             return Err(SandboxError::NoHelper);
         }
@@ -152,8 +152,12 @@ impl Sandbox {
         let folder = tempfile::Builder::new().prefix("sandbox-").tempdir_in(parent.canonicalize()?)?;
         reach.write_files(folder.path())?;
         let protection = Protection::start(folder.path(), reach)?;
-        let device_names = reach.devices.iter().filter_map(|device| device.name.clone()).collect();
-        Ok(Self { protection, device_names, folder: Some(folder) })
+        Ok(Self { protection, reach: reach.clone(), folder: Some(folder) })
+    }
+
+    /// Makes another sandbox with the same reach.
+    pub(crate) fn start_twin(&self) -> Result<Self, SandboxError> {
+        Self::start(&self.reach)
     }
 
     /// Returns the network in which the recorder or the emulated device has to listen.
@@ -219,7 +223,7 @@ impl Sandbox {
             Protection::Filter(sandbox) => sandbox.blocked(),
             Protection::None => BlockedAttempts::default(),
         };
-        blocked.keep_other_names(&self.device_names);
+        blocked.keep_other_names(&Vec::from_iter(self.reach.devices.iter().filter_map(|it| it.name.clone())));
         Ok(blocked)
     }
 

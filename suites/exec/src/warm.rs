@@ -1,4 +1,4 @@
-//! A warm start for agents that are Python scripts. One interpreter imports the agent's libraries, and forks
+//! A warm start for agents and commands that are Python scripts. One interpreter imports the agent's libraries, and forks
 //! a fresh child for each run. This saves the start of the interpreter and the imports, which take most of
 //! the processor time of a short run.
 //!
@@ -20,6 +20,8 @@
 //! - In a sandbox, the libraries of clouds are shared whatever they do when they are imported: see `sdk.py`.
 
 mod agents;
+mod command;
+mod fork;
 mod ledger;
 mod tables;
 mod wire;
@@ -27,22 +29,24 @@ mod wire;
 use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::OwnedFd;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ExitStatus, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use fencelab_base::process::GroupId;
 use fencelab_base::process::leftovers::LeftoverGuard;
-use fencelab_base::process::{GroupId, KillOnDrop};
 use fencelab_clock::Clock;
-use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use self::agents::WarmAgents;
-use self::ledger::{RunEvent, RunTable};
+pub use self::command::{CommandCall, WarmCommand};
+use self::fork::ForkRequest;
+pub use self::fork::{ForkStreams, ForkedRun};
+use self::ledger::RunTable;
 use self::wire::{InterpreterAnswer, InterpreterRequest};
 use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
@@ -70,8 +74,6 @@ const BOOT: &str = "import sys; exec(sys.argv[1], {'__name__': 'fencelab_warm'})
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The same in a sandbox, where the libraries are those of a cloud.
 const SANDBOXED_IMPORT_TIMEOUT: Duration = Duration::from_secs(180);
-/// The time limit for a fork. A fork takes milliseconds, so an interpreter that misses this limit hangs.
-const FORK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the interpreter may take to end its runs and itself. It only guards against hangs.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Prefixes of the variables that are read before any Python code runs, by the loader, the C library, the
@@ -190,9 +192,39 @@ impl WarmInterpreter {
             return Err("a fork would leave out the wrapper of its interpreter".to_owned());
         }
 
-        let limit = if sandbox.is_some() { SANDBOXED_IMPORT_TIMEOUT } else { IMPORT_TIMEOUT };
-        let (warm, ready) =
-            Self::spawn(&words, path, env, folder, sandbox).map_err(|error| error.to_string())?;
+        let Some((interpreter, flags)) = words.split_first() else {
+            return Err("it names no interpreter".to_owned());
+        };
+
+        let (early, is_sandboxed) = (early_variables(&env), sandbox.is_some());
+        let (mode, limit) = if is_sandboxed {
+            (format!("sandboxed {}", testability::needed_modules(path).join(" ")), SANDBOXED_IMPORT_TIMEOUT)
+        } else {
+            ("free".to_owned(), IMPORT_TIMEOUT)
+        };
+        let program = ProgramCall {
+            path: path.to_owned(),
+            args: Vec::new(),
+            env,
+            folder: folder.to_owned(),
+            sandbox,
+            clock: Clock::real(),
+        };
+        let mut command =
+            process::launcher(&program, interpreter.as_ref(), true).map_err(|error| error.to_string())?;
+        command.args(flags);
+        Self::start_command(command, &mode, (path, early, is_sandboxed), limit).await
+    }
+
+    /// Starts the interpreter of `command`, and waits until it has imported the libraries.
+    async fn start_command(
+        mut command: Command,
+        mode: &str,
+        script: ScriptSetting<'_>,
+        limit: Duration,
+    ) -> Result<WarmInterpreter, String> {
+        command.args(["-c", BOOT, SERVER, mode]).arg(script.0);
+        let (warm, ready) = Self::spawn(command, script).map_err(|error| error.to_string())?;
         match timeout(limit, ready).await {
             Ok(Ok(Ok(()))) => Ok(warm),
             Ok(Ok(Err(why))) => Err(why),
@@ -205,36 +237,13 @@ impl WarmInterpreter {
     }
 
     fn spawn(
-        words: &[String],
-        path: &Path,
-        env: BTreeMap<String, String>,
-        folder: &Path,
-        sandbox: Option<SandboxEntry>,
+        mut command: Command,
+        (path, early, is_sandboxed): ScriptSetting<'_>,
     ) -> io::Result<(WarmInterpreter, ReadyReceiver)> {
-        let program = ProgramCall {
-            path: path.to_owned(),
-            args: Vec::new(),
-            env: env.clone(),
-            folder: folder.to_owned(),
-            sandbox,
-            clock: Clock::real(),
-        };
-        let mode = if program.sandbox.is_some() {
-            format!("sandboxed {}", testability::needed_modules(path).join(" "))
-        } else {
-            "free".to_owned()
-        };
         let (control, interpreter_end) = wire::pair()?;
-        let Some((interpreter, flags)) = words.split_first() else {
-            return Err(io::Error::other("no interpreter"));
-        };
         // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
         // the same way.
-        let mut command = process::launcher(&program, interpreter.as_ref(), true)?;
         command
-            .args(flags)
-            .args(["-c", BOOT, SERVER, &mode])
-            .arg(path)
             .stdin(Stdio::from(interpreter_end))
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -249,8 +258,8 @@ impl WarmInterpreter {
         let (ready_sender, ready) = oneshot::channel();
         let warm = WarmInterpreter {
             path: path.to_owned(),
-            early: early_variables(&env),
-            is_sandboxed: program.sandbox.is_some(),
+            early,
+            is_sandboxed,
             interpreter,
             control: Arc::clone(&control),
             requests,
@@ -280,59 +289,28 @@ impl WarmInterpreter {
             return None;
         }
 
-        // Ask the interpreter for a fork, and pass it the other ends of three pipes.
-        let (their_input, input) = io::pipe().ok()?;
-        let (output, their_output) = io::pipe().ok()?;
-        let (error, their_error) = io::pipe().ok()?;
-        let input = pipe::Sender::from_owned_fd(input.into()).ok()?;
-        let output = pipe::Receiver::from_owned_fd(output.into()).ok()?;
-        let error = pipe::Receiver::from_owned_fd(error.into()).ok()?;
-        let body = encode_run(program)?;
+        let variables = process::environment(program);
+        let request = ForkRequest {
+            sandbox: program.sandbox.as_ref(),
+            folder: &program.folder,
+            args: &program.args,
+            variables: &variables,
+        };
         let leftovers = LeftoverGuard::for_run(&program.folder);
-        let (number, mut events) = self.runs.register()?;
-        let text = [format!("run\0{number}\0").into_bytes(), body].concat();
-        let streams = vec![their_input.into(), their_output.into(), their_error.into()];
-        self.requests.send(InterpreterRequest { number, text, streams }).ok()?;
-        let mut kill_guard = KillGuard { warm: self, number: Some(number) };
-        let pid = match timeout(FORK_TIMEOUT, events.recv()).await {
-            Ok(Some(RunEvent::Began(pid))) => pid,
-            Ok(Some(RunEvent::Failed(why))) => {
-                kill_guard.number = None;
-                tracing::debug!(agent = %self.path.display(), why, "a run is not warm");
-                return None;
-            }
-            // The fork died before it reached the script, perhaps for lack of memory.
-            Ok(Some(RunEvent::Ended(_)) | None) => return None,
-            Err(_) => {
-                self.kill();
-                return Some(ProcessOutput::not_started("the warm interpreter did not start it"));
-            }
+        let (mut fork, ForkStreams { input, output, error }) = match self.fork(&request).await? {
+            Ok(started) => started,
+            Err(error) => return Some(ProcessOutput::not_started(error.to_string())),
         };
 
-        // The script runs. Wait for its end, or kill it at the time limit.
-        let process_streams = ProcessStreams::new(Some(input), stdin, Some(output), Some(error));
-        let group = KillOnDrop::new(Some(pid));
-        let event = process::wait_for_end(&program.clock, Some(pid), bound, events.recv()).await;
-        // The outer option is `None` at the time limit, and the inner one if the interpreter is gone.
-        let exit = match event {
-            Some(Some(RunEvent::Ended(status))) => {
-                kill_guard.number = None;
-                process::exit_from_status(ExitStatus::from_raw(status))
-            }
-            Some(_) => AgentExit::NotStarted("the warm interpreter ended while it ran".to_owned()),
-            None => {
-                drop(kill_guard);
-                if timeout(SHUTDOWN_TIMEOUT, events.recv()).await.is_err() {
-                    // The interpreter itself hangs. The reading thread kills the run when it sees the
-                    // interpreter end.
-                    self.kill();
-                    let _ = events.recv().await;
-                }
-                AgentExit::Killed
-            }
+        let streams = ProcessStreams::new(Some(input), stdin, Some(output), Some(error));
+        let exit = match process::wait_for_end(&program.clock, Some(fork.id()), bound, fork.wait()).await {
+            Some(Ok(status)) => process::exit_from_status(status),
+            Some(Err(error)) => AgentExit::NotStarted(error.to_string()),
+            None => AgentExit::Killed,
         };
-        drop((group, leftovers));
-        Some(process_streams.finish(exit).await)
+        fork.end().await;
+        drop(leftovers);
+        Some(streams.finish(exit).await)
     }
 
     /// Kills the interpreter. The reading thread then kills the runs that have begun.
@@ -356,37 +334,8 @@ impl Drop for WarmInterpreter {
 /// A channel for the interpreter's first message: that it accepts runs, or why it does not.
 type ReadyReceiver = oneshot::Receiver<Result<(), String>>;
 
-/// A guard that kills a run when it is dropped. The interpreter ignores this for a run that has ended.
-struct KillGuard<'a> {
-    warm: &'a WarmInterpreter,
-    /// `None` when there is nothing to end.
-    number: Option<u64>,
-}
-
-impl Drop for KillGuard<'_> {
-    fn drop(&mut self) {
-        if let Some(number) = self.number.take() {
-            let text = format!("kill\0{number}").into_bytes();
-            // It fails only where the interpreter is gone, and its runs with it.
-            let _ = self.warm.requests.send(InterpreterRequest { number, text, streams: Vec::new() });
-        }
-    }
-}
-
-/// Encodes the fields that follow the number in a run request. Returns `None` if one is not UTF-8 or contains
-/// a NUL, which no process can be given.
-fn encode_run(program: &ProgramCall) -> Option<Vec<u8>> {
-    let keeper = match &program.sandbox {
-        Some(entry) => entry.keeper_for_forks?.to_string(),
-        None => String::new(),
-    };
-    let mut fields = vec![keeper, program.folder.to_str()?.to_owned(), program.args.len().to_string()];
-    fields.extend(program.args.iter().cloned());
-    for (name, value) in process::environment(program) {
-        fields.push(format!("{name}={}", value.to_str()?));
-    }
-    (!fields.iter().any(|field| field.contains('\0'))).then(|| fields.join("\0").into_bytes())
-}
+/// The path of a script, the variables that its interpreter has from the start, and whether that is in a sandbox.
+type ScriptSetting<'a> = (&'a Path, BTreeMap<String, String>, bool);
 
 /// Sends the queued requests. A request that cannot be sent is reported to its run as failed.
 fn write_requests(control: &OwnedFd, queue: &Receiver<InterpreterRequest>, runs: &RunTable) {

@@ -64,9 +64,10 @@ impl RackClient {
             input => input.clone(),
         };
         let command = self.command(&endpoints, &sandbox, launcher)?;
+        let words = fill(&first.text.words, &endpoints[0]);
         let terminal = endpoints[0].terminal.take();
         let endpoints = endpoints.into_iter().map(|endpoint| endpoint.socket).collect();
-        Ok(PreparedClient { command, input, endpoints, terminal, sandbox })
+        Ok(PreparedClient { command, words, input, endpoints, terminal, sandbox })
     }
 
     /// Opens the endpoints of the devices, and makes the sandbox of the command around them.

@@ -1,4 +1,4 @@
-//! `fencelab test RECORDING -- COMMAND` judges a script by what its recording promises.
+//! `fencelab test RECORDING -- COMMAND` judges a script by what the plug of its one device has done.
 
 use fencelab_peers::{SnmpUser, Snmpd, SnmpdSetup};
 
@@ -97,32 +97,42 @@ fn a_dropped_wait_and_an_endless_one_fail() {
     test(&fixture, "--fault not-done", "./script").assert_success();
 
     fixture.edit("script", WAIT, "exit 0");
-    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("still runs");
+    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("--no-wait");
 
     fixture.edit("script", "exit 0", "until $bmc status | grep -q 'is off'; do sleep 60; done");
     test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("does not end");
 }
 
 #[test]
-fn a_command_that_does_not_wait_promises_only_that_the_device_accepts_it() {
+fn a_command_that_does_not_wait_has_one_finding_unless_that_is_allowed() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
 
-    let run = test(&fixture, "--json r.json", &format!("{command} off"));
-
-    run.assert_success()
-        .assert_prints("SAFE. The command does not wait")
-        .assert_prints("has that state already");
+    test(&fixture, "--json r.json", &format!("{command} off")).assert_exit(Exit::Findings);
+    let findings = fixture.read_json("r.json")["findings"].as_array().unwrap().clone();
+    let failing = findings.iter().filter(|it| it["expected"].is_null()).map(|it| &it["symptom"]);
+    assert_eq!(Vec::from_iter(failing), ["no-wait"]);
     assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
-    test(&fixture, "--first", &format!("sh -c '{command} off; true'"))
+
+    test(&fixture, "--no-wait", &format!("{command} off")).assert_success().assert_prints("SAFE.");
+    test(&fixture, "--no-wait --first", &format!("sh -c '{command} off; true'"))
         .assert_exit(Exit::Findings)
         .assert_prints("has not accepted");
 }
 
 #[test]
-fn a_restart_does_not_pass_for_an_off() {
+fn a_misreading_of_the_tool_is_shown_but_does_not_fail_a_careful_script() {
+    let fixture = with_waiting_script();
+
+    test(&fixture, "--fault 'not-done + empty@status' --json r.json", "./script").assert_success();
+
+    assert_eq!(fixture.read_json("r.json")["findings"][0]["excuse"], "tool-bug");
+}
+
+#[test]
+fn a_restart_or_a_soft_shutdown_does_not_pass_for_an_off() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
 
-    for verb in ["cycle", "reset"] {
+    for verb in ["cycle", "reset", "soft"] {
         test(&fixture, "--fault ''", &format!("{command} {verb}"))
             .assert_exit(Exit::Findings)
             .assert_prints("but its power command was `");
@@ -153,6 +163,31 @@ fn the_login_of_redfish_is_taken_from_the_requests_and_is_in_no_report() {
     assert!(!fixture.read("r.json").contains(PASSWORD));
 }
 
+/// Ends a client with a failure if it has more rights than a new process, or sees the files of an earlier run.
+const WARM_CHECK: &str = r#"
+import os
+status = dict(line.split(":", 1) for line in open("/proc/self/status"))
+assert os.geteuid() == 0 or not any(int(status[kind], 16) for kind in ("CapEff", "CapPrm", "CapAmb"))
+open("lock", "x")
+is_fork = open("/proc/self/cmdline").read() == open(f"/proc/{os.getppid()}/cmdline").read()
+"#;
+
+#[test]
+fn a_python_command_is_forked_into_the_sandbox_of_each_run() {
+    let command = format!("python3 -c '{PYTHON_CLIENT}' {PASSWORD}");
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
+    // Only a fork hides that the server is still on.
+    let client = PYTHON_CLIENT.replace("sys.exit(1)", "sys.exit(not is_fork)");
+    fixture.write_program("client.py", &format!("#!/usr/bin/env python3\n{WARM_CHECK}{client}"));
+
+    for program in ["./client.py", "python3 client.py"] {
+        let run = test(&fixture, "--fault not-done --json r.json", &format!("{program} {PASSWORD}"));
+
+        run.assert_exit(Exit::Untested).assert_never_prints("UNSAFE");
+        assert_eq!(fixture.read_json("r.json")["untested"][0]["reason"], "disagreement");
+    }
+}
+
 #[test]
 fn a_known_object_of_snmp_marks_the_recording_and_chooses_the_device() {
     let outlet = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
@@ -165,8 +200,9 @@ fn a_known_object_of_snmp_marks_the_recording_and_chooses_the_device() {
     )
     .assert_prints("marked as `off` of plug 3");
 
-    test(&fixture, "--fault 'error(gen-err)'", "sh script").assert_success();
-    test(&fixture, "--fault 'error(gen-err)'", "sh -c 'sh script; true'").assert_exit(Exit::Findings);
+    test(&fixture, "--no-wait --fault 'error(gen-err)'", "sh script").assert_success();
+    test(&fixture, "--no-wait --fault 'error(gen-err)'", "sh -c 'sh script; true'")
+        .assert_exit(Exit::Findings);
 
     fixture.edit("script", ".4.3 i", ".4.5 i");
     test(&fixture, "--fault ''", "sh script").assert_exit(Exit::Findings).assert_prints("right-plug");
@@ -209,7 +245,7 @@ fn a_wait_is_recognised_although_the_state_is_only_a_digit() {
     fixture.write_program("script", script);
     let test = "fencelab test all --action off --fault not-done -- ./script {host} {port}";
 
-    shell(&fixture, test).assert_success().assert_prints("waits for the state \"off\"");
+    shell(&fixture, test).assert_success();
     fixture.edit("script", "= 0 ]", "= 0 ]; true");
     shell(&fixture, test).assert_exit(Exit::Findings).assert_prints("still runs");
 }
@@ -227,7 +263,9 @@ fn a_reset_of_redfish_is_marked_by_its_type() {
     let command = format!("{} reset ForceOff", scripts.path_text("bmc"));
     let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
 
-    test(&fixture, "--fault ''", &command).assert_success().assert_prints("switches the server off");
+    test(&fixture, "--no-wait --fault ''", &command)
+        .assert_success()
+        .assert_prints("switches the server off");
     assert!(fixture.read("off.jsonl").contains(r#""actions":{"off":"reset"}"#));
 }
 

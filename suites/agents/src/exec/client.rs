@@ -3,31 +3,28 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::io::{self, IsTerminal};
-use std::os::unix::process::CommandExt;
+use std::io;
 use std::path::Path;
-use std::process::{Command, ExitStatus, Stdio};
-use std::sync::{Arc, Mutex};
+use std::process::{Command, ExitStatus};
+use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_base::process::leftovers::{self, LeftoverGuard};
-use fencelab_base::sync::lock;
-use fencelab_clock::{Clock, Ungoverned, start_program};
+use fencelab_clock::{Clock, Ungoverned};
 use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, Device};
 use fencelab_exec::home::PRELOAD_VARIABLE;
 use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{BlockedAttempts, Sandbox};
+use fencelab_exec::warm::WarmCommand;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, DeviceTape, PtyEndpoint};
 use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
-use tokio::process::Child;
-use tokio::task::JoinHandle;
 
 use crate::exec::agent_runner::CaseClock;
+use crate::exec::client_process::{ClientProcess, ClientStreams};
 use crate::exec::emulation::DeviceSnapshot;
 use crate::exec::known_runs::KnownRun;
 use crate::exec::loopback::ProcessEnvironment;
@@ -39,10 +36,6 @@ use crate::model::conduct::ProcessNotes;
 use crate::model::connection::ConnectionFacts;
 use crate::model::run::{AgentCall, AgentExit, AgentResult, AgentRun};
 
-/// The number of bytes that are kept of each output.
-const OUTPUT_LIMIT: usize = 64 << 20;
-/// How long a process that could not be ended may keep an output open.
-const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 /// How long a command may go on in real time after it has left the recording. It may wait for an answer that never comes.
 const STRAY_LIMIT: Duration = Duration::from_secs(10);
 /// A session may outlive its client, as in IPMI, so the wait for its end has a limit.
@@ -96,6 +89,8 @@ impl std::fmt::Debug for ClientSettings {
 pub struct PreparedClient {
     /// The command, without its standard streams.
     pub command: Command,
+    /// Its own program and arguments, without those of the sandbox and the launcher.
+    pub words: Vec<String>,
     /// Its whole input, or `None` if that is still to come from the input of this program.
     pub input: Option<Vec<u8>>,
     /// The endpoint of each device.
@@ -188,6 +183,8 @@ pub(crate) struct ClientRunner<'a> {
     pub(crate) limit: RunLimit,
     /// The script of the command, if its lines are followed.
     pub(crate) followed: Option<&'a FollowedAgent>,
+    /// The interpreter from which a Python script may be forked.
+    pub(crate) warm: Option<&'a WarmCommand>,
 }
 
 impl ClientRunner<'_> {
@@ -220,7 +217,7 @@ impl ClientRunner<'_> {
         let launcher = self.followed.map(FollowedAgent::launcher).unwrap_or_default();
 
         time.block_on(async {
-            let PreparedClient { mut command, input, endpoints, terminal, sandbox } =
+            let PreparedClient { mut command, words, input, endpoints, terminal, sandbox } =
                 self.client.prepare(&devices, &launcher).map_err(ClientFailure::NotRun)?;
             if let Some(script) = self.followed {
                 command.envs(script.prepare_elsewhere(folder.path(), self.case.forced)?);
@@ -229,8 +226,9 @@ impl ClientRunner<'_> {
             let snapshot =
                 |it: &DeviceHandle| it.with(|device, _| DeviceSnapshot::new(device, &neighbour, started));
             let snapshots = Vec::from_iter(devices.iter().map(snapshot));
-            let (exit, ended, mut output) =
-                self.call(command, input, &devices, (time.clock(), folder.path())).await?;
+            let (exit, ended, mut output) = self
+                .call((command, &words, &sandbox), input, &devices, (time.clock(), folder.path()))
+                .await?;
             output.was_impatient = devices[position].with(|device, _| device.next_wake().is_some());
             if let Some(terminal) = &terminal {
                 terminal.catch_up().await;
@@ -306,7 +304,7 @@ impl ClientRunner<'_> {
     /// Waits for the end of the command. Returns `None` if its time is over first.
     async fn wait(
         &self,
-        child: &mut Child,
+        child: &mut ClientProcess<'_>,
         devices: &[DeviceHandle],
         clock: &Clock,
     ) -> Option<io::Result<ExitStatus>> {
@@ -327,7 +325,7 @@ impl ClientRunner<'_> {
     /// identifies the processes of this run.
     async fn call(
         &self,
-        mut command: Command,
+        (mut command, words, sandbox): (Command, &[String], &Sandbox),
         input: Option<Vec<u8>>,
         devices: &[DeviceHandle],
         (clock, folder): (&Clock, &Path),
@@ -336,16 +334,12 @@ impl ClientRunner<'_> {
         let leftovers = LeftoverGuard::for_run(folder);
         command.env(leftovers::VARIABLE, folder);
         follow_clock(&mut command, clock);
-        connect_streams(&mut command, input.is_some(), clock);
 
-        let mut command = tokio::process::Command::from(command);
-        let mut child = start_program(|| command.kill_on_drop(true).spawn(), Child::id)
-            .map_err(|error| ClientFailure::NotRun(format!("cannot run {program}: {error}")))?;
-        let is_unattended = child.stdout.is_some();
-        let stdout = CapturedOutput::start(child.stdout.take());
-        let stderr = CapturedOutput::start(child.stderr.take());
-        let has_open_input = input.is_none();
-        let _open_input = feed(&mut child, input);
+        let warm = self.warm.filter(|_| clock.is_virtual());
+        let started = ClientProcess::start((command, words, sandbox), warm, input, clock).await;
+        let (mut child, streams) =
+            started.map_err(|error| ClientFailure::NotRun(format!("cannot run {program}: {error}")))?;
+        let ClientStreams { open_input, stdout, stderr, is_unattended } = streams;
 
         let leader = child.id();
         let status = tokio::select! {
@@ -356,7 +350,7 @@ impl ClientRunner<'_> {
         let ended = clock.now();
         let status = status.map_err(ClientFailure::Ungoverned)?.transpose()?;
         clock.settle().await.map_err(ClientFailure::Ungoverned)?;
-        let _ = child.kill().await;
+        child.end().await;
         drop(leftovers);
         // The device hears that the connections of the killed programs are closed.
         clock.settle().await.map_err(ClientFailure::Ungoverned)?;
@@ -375,7 +369,7 @@ impl ClientRunner<'_> {
             is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
             blocked: BlockedAttempts::default(),
-            lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
+            lacked_input: clock.is_virtual() && (open_input.is_some() || may_have_asked),
         };
         match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
             Some(why) => Err(ClientFailure::NotRun(format!("cannot run {program}: {why}"))),
@@ -413,62 +407,6 @@ fn follow_clock(command: &mut Command, clock: &Clock) {
     );
     clock.set_variables(&mut variables);
     command.envs(variables);
-}
-
-/// Only a run in real time gets the terminal and an input that is still open, since nobody types on a virtual clock.
-fn connect_streams(command: &mut Command, has_whole_input: bool, clock: &Clock) {
-    if clock.is_virtual() {
-        command.process_group(0);
-    }
-    let shares_input = !has_whole_input && !clock.is_virtual();
-    if !shares_input {
-        command.stdin(Stdio::piped());
-    }
-    if !(shares_input && io::stdin().is_terminal()) {
-        command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    }
-}
-
-/// Writes the whole input and closes it. Without one, returns the pipe, which has to stay open.
-fn feed(child: &mut Child, input: Option<Vec<u8>>) -> Option<tokio::process::ChildStdin> {
-    let mut stdin = child.stdin.take()?;
-    let Some(input) = input else { return Some(stdin) };
-    // The command need not read it.
-    tokio::spawn(async move { stdin.write_all(&input).await.is_ok() });
-    None
-}
-
-/// One output of a command, which is read while the command runs.
-struct CapturedOutput {
-    kept: Arc<Mutex<Vec<u8>>>,
-    /// It returns whether all bytes were kept.
-    reader: JoinHandle<bool>,
-}
-
-impl CapturedOutput {
-    fn start(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> Self {
-        let kept = Arc::new(Mutex::new(Vec::new()));
-        let shared = Arc::clone(&kept);
-        let reader = tokio::spawn(async move {
-            let Some(mut source) = source else { return true };
-            let mut buffer = vec![0; 1 << 16];
-            let mut is_whole = true;
-            while let Ok(length @ 1..) = source.read(&mut buffer).await {
-                let mut kept = lock(&shared);
-                let fitting = length.min(OUTPUT_LIMIT - kept.len());
-                kept.extend(&buffer[..fitting]);
-                is_whole &= fitting == length;
-            }
-            is_whole
-        });
-        Self { kept, reader }
-    }
-
-    /// Returns what has arrived, and whether that is all.
-    async fn finish(self) -> (Vec<u8>, bool) {
-        let is_whole = matches!(tokio::time::timeout(DRAIN_LIMIT, self.reader).await, Ok(Ok(true)));
-        (std::mem::take(&mut lock(&self.kept)), is_whole)
-    }
 }
 
 /// The first divergence decides, so nothing is lost if the command is ended after it.

@@ -35,6 +35,7 @@ use fencelab_base::sync::lock;
 use fencelab_exec::agent_sandbox::CaseSandbox;
 use fencelab_exec::sandbox::agents;
 use fencelab_exec::testability;
+use fencelab_exec::warm::WarmCommand;
 
 /// The number of runs when a case is repeated.
 const REPETITIONS: u32 = 7;
@@ -50,6 +51,8 @@ const ASKED_FOR: &str = "real time was requested";
 /// The resources that all external agents of a run share.
 pub(crate) struct ProcessEnvironment {
     pub(crate) caller: AgentRunner,
+    /// The interpreter of a tested command, if that may start warm.
+    pub(super) warm_command: Option<WarmCommand>,
     pub(super) known: KnownRuns,
     derives_runs: bool,
     /// By agent and device.
@@ -75,6 +78,7 @@ impl ProcessEnvironment {
         let processors = Arc::new(Semaphore::new(PLACES_PER_CORE as usize * cores));
         Ok(ProcessEnvironment {
             caller: AgentRunner::new(warm)?,
+            warm_command: warm.then(WarmCommand::default),
             known: KnownRuns::default(),
             derives_runs: true,
             differences: Mutex::default(),

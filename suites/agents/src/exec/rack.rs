@@ -176,7 +176,7 @@ impl<'a> CaseRack<'a> {
     pub(super) fn run(&mut self, start_mode: StartMode) -> Result<AgentRun, NotPlayed> {
         let key = CallKey::new(self.executor, self.spec, self.case, start_mode);
         if let Some(command) = &self.executor.subject().command {
-            return self.run_command(command, key);
+            return self.run_command(command, key, start_mode);
         }
         if let Some(run) = self.derive(&key) {
             return Ok(run);
@@ -195,7 +195,12 @@ impl<'a> CaseRack<'a> {
     }
 
     /// Returns the run of a user's own command, derived or played. The command serves its device by itself.
-    fn run_command(&mut self, command: &TestedCommand, key: CallKey) -> Result<AgentRun, NotPlayed> {
+    fn run_command(
+        &mut self,
+        command: &TestedCommand,
+        key: CallKey,
+        start_mode: StartMode,
+    ) -> Result<AgentRun, NotPlayed> {
         let position = command.position_of_faulty(self.case);
         let runner = ClientRunner {
             processes: self.executor.processes,
@@ -206,6 +211,7 @@ impl<'a> CaseRack<'a> {
             case: self.case,
             limit: command.limit(),
             followed: self.executor.subject().followed(),
+            warm: self.executor.processes.warm_command.as_ref().filter(|_| start_mode == StartMode::Warm),
         };
         let masked = |mut run: AgentRun| {
             run.call.command = command.shown_words();

@@ -145,6 +145,7 @@ impl TestedCommand {
             case: &Case::healthy(&first.spec.id, "", Action::Call, "", power),
             limit: self.limit(),
             followed: None,
+            warm: None,
         };
         let mut clock = self.client.settings().real_time.clone().map_or(RunClock::Virtual, RunClock::Real);
         loop {

@@ -1,12 +1,14 @@
 //! How a program is started in a sandbox that exists: through a helper, which enters the sandbox and then becomes the program.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
+use std::io;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
+use super::plan::EntryPlan;
 use crate::exit::AgentExit;
 
 /// The first argument of a process that starts a program. The sandbox's folder, its namespaces, the program and its
@@ -42,6 +44,11 @@ impl SandboxEntry {
     /// Like [`command`](Self::command), for a warm interpreter.
     pub(crate) fn command_for_forks(&self, program: &OsStr) -> Command {
         self.command_with(if self.keeper_for_forks.is_some() { ENTER_FOR_FORKS } else { ENTER }, program)
+    }
+
+    /// Returns the variables that the helper gives each program.
+    pub(crate) fn variables(&self) -> io::Result<Vec<(String, OsString)>> {
+        Ok(EntryPlan::load(&self.folder)?.variables)
     }
 
     fn command_with(&self, job: &str, program: &OsStr) -> Command {

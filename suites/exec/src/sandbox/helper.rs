@@ -10,7 +10,9 @@ use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
+use caps::{CapSet, Capability};
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use nix::unistd::geteuid;
 
 use super::entry::{ENTER, ENTER_FOR_FORKS, NOT_STARTED_CODE, NOT_STARTED_WORDS, own_program, use_helper};
 use super::kernel_rules;
@@ -74,6 +76,10 @@ fn enter(
         None => {}
     }
 
+    if is_for_forks && !geteuid().is_root() {
+        step("keeping the right to change sandboxes", keep_capabilities())?;
+    }
+
     match (plan.filter, plan.allowed_sockets) {
         (Some(filter), _) => filter.enforce(folder, &mut command)?,
         (None, Some(allowed)) if is_for_forks => pass_rules_on(&allowed, plan.may_signal, &mut command)?,
@@ -91,6 +97,15 @@ fn join(namespaces: &OsStr) -> io::Result<()> {
     let folder = std::env::current_dir()?;
     namespaced::join(namespaces.to_string_lossy().split(','))?;
     step(folder.display(), std::env::set_current_dir(&folder))
+}
+
+/// Passes on the capabilities with which a fork joins the namespaces of another keeper. It then drops them.
+fn keep_capabilities() -> Result<(), caps::errors::CapsError> {
+    for capability in [Capability::CAP_SYS_ADMIN, Capability::CAP_SYS_CHROOT, Capability::CAP_SYS_PTRACE] {
+        caps::raise(None, CapSet::Inheritable, capability)?;
+        caps::raise(None, CapSet::Ambient, capability)?;
+    }
+    Ok(())
 }
 
 fn pass_rules_on(allowed: &[OsString], may_signal: bool, command: &mut Command) -> io::Result<()> {

@@ -35,6 +35,8 @@ use super::{BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxE
 /// The user namespace of all sandboxes whose programs are root. They share it, so that the forks of one warm interpreter
 /// can join any of them.
 static ROOT_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
+/// The same for the sandboxes of a tested command, which keeps its ids.
+static COMMAND_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
 
 #[derive(Debug)]
 pub(super) struct NamespacedSandbox {
@@ -73,7 +75,12 @@ impl NamespacedSandbox {
         }
         EntryPlan { nested_ids: reach.layout().map(|_| ids), ..EntryPlan::new(reach) }.save(folder)?;
 
-        let keeper = if is_root { start_as_root(folder, plan)? } else { Keeper::start(folder, &plan)? };
+        let is_tested = plan.private_files.is_some() && plan.ids.is_some();
+        let shared = is_root.then_some(&ROOT_NAMESPACE).or(is_tested.then_some(&COMMAND_NAMESPACE));
+        let keeper = match shared {
+            Some(namespace) => start_in_shared(namespace, folder, plan)?,
+            None => Keeper::start(folder, &plan)?,
+        };
         let mut namespaces = namespaces_of(keeper.id())?;
         // Sandboxes of cases are many, and are simply replaced if their keeper has ended.
         let mut held = Vec::new();
@@ -81,7 +88,7 @@ impl NamespacedSandbox {
             held = namespaces.iter().map(File::open).collect::<io::Result<_>>()?;
             namespaces = held.iter().map(path_of).collect();
         }
-        let keeper_for_forks = is_root.then(|| keeper.id());
+        let keeper_for_forks = shared.map(|_| keeper.id());
         Ok(Self {
             entry: SandboxEntry { folder: folder.to_owned(), namespaces, keeper_for_forks },
             mounts,
@@ -118,8 +125,12 @@ impl NamespacedSandbox {
 
 /// The first such sandbox creates the user namespace, and holds the lock until then. The others join it, and need not
 /// wait for each other.
-fn start_as_root(folder: &Path, plan: KeeperPlan) -> Result<Keeper, SandboxError> {
-    let mut shared = lock(&ROOT_NAMESPACE);
+fn start_in_shared(
+    namespace: &Mutex<Option<File>>,
+    folder: &Path,
+    plan: KeeperPlan,
+) -> Result<Keeper, SandboxError> {
+    let mut shared = lock(namespace);
     if let Some(path) = shared.as_ref().map(path_of) {
         drop(shared);
         return Keeper::start(folder, &KeeperPlan { joined: vec![path], ids: None, ..plan });

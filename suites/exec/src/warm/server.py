@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from shortcuts import quick_exit, take_shortcuts
 
 
-def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
+def serve(script: str, mode: str, libraries: "list[str]") -> None:
     import sys
 
     there_at_start = set(sys.modules)
@@ -30,7 +30,7 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
     import os
     import select
     import time
-    if is_sandboxed:
+    if mode != "free":
         import ctypes
 
     # A script sees the modules that it imports, and no others.
@@ -156,14 +156,18 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         for name, kind in (("net", 0x40000000), ("ipc", 0x8000000), ("mnt", 0x20000)):
             with open("/proc/%s/ns/%s" % (keeper, name), "rb") as namespace:
                 check(libc.setns(namespace.fileno(), kind))
-        check(libc.unshare(0x10000000))
-        for name, text in (("setgroups", b"deny"), ("uid_map", b"0 0 1"), ("gid_map", b"0 0 1")):
-            with open("/proc/self/" + name, "wb") as file:
-                file.write(text)
+        if mode == "sandboxed":
+            check(libc.unshare(0x10000000))
+            for name, text in (("setgroups", b"deny"), ("uid_map", b"0 0 1"), ("gid_map", b"0 0 1")):
+                with open("/proc/self/" + name, "wb") as file:
+                    file.write(text)
         if fork_rules:
             landlock_restrict_self = 446
             check(libc.syscall(landlock_restrict_self, int(fork_rules), 0))
             os.close(int(fork_rules))
+        if os.geteuid() != 0:
+            capabilities_version = 0x20080522
+            check(libc.capset((ctypes.c_uint32 * 2)(capabilities_version, 0), (ctypes.c_uint32 * 6)()))
 
     def become(
         descriptors: "list[int]", folder: str, arguments: "list[str]", variables: "list[str]"
@@ -178,11 +182,12 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
             os.dup2(descriptor, number)
             os.close(descriptor)
         os.chdir(folder)
-        follower.begin_run()
         os.environ.clear()
         for variable in variables:
             name, _, value = variable.partition("=")
             os.environ[name] = value
+        follower.trace_path = os.environ.get("FENCELAB_TRACE")
+        follower.begin_run()
         # The first reading makes this process join a virtual clock, if the variables name one.
         time.monotonic()
         for name, read in variables_read.items():
@@ -330,4 +335,4 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
 import sys  # noqa: E402
 
 mode, *needed = sys.argv[2].split()
-serve(sys.argv[3], mode == "sandboxed", needed)
+serve(sys.argv[3], mode, needed)

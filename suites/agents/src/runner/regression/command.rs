@@ -63,6 +63,7 @@ pub(super) fn replay(
         settings: client.settings(),
         credentials: &client.settings().credentials,
         followed: None,
+        warm: None,
         case: &case,
         limit: RunLimit { while_polling: limit, longest: limit },
     };

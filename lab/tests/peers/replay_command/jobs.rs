@@ -1,0 +1,123 @@
+//! A script is judged by its whole job, on every device that it uses.
+
+use super::{PASSWORD, shell};
+use crate::fixture::{Exit, Fixture, Run};
+
+/// The functions that the scripts use. Each works on the device at 192.0.2.`$host`.
+const FUNCTIONS: &str = r#"#!/bin/bash
+host=1
+bmc() { ipmitool -I lanplus -C3 -N1 -R1 -H 192.0.2.$host -U admin -f password chassis "$@"; }
+await() { for _ in 1 2 3; do [ "$(bmc power status)" = "Chassis Power is $1" ] && return; sleep 4; done; false; }
+switch() { bmc power $1 && await $1; }
+pdu() { snmp$1 -v1 -r0 -Oqv -c $(<password) 192.0.2.9 .1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.$2 ${@:3}; }
+cut() { pdu set $1 i 2 && sleep 9 && [ "$(pdu get $1)" = 2 ]; }
+"#;
+const BMC: &str = "generic/ipmi-2.0 --port 623";
+const PDU: &str = "apc/rpdu --port 161";
+const THREE_BMCS: [(u8, &str); 3] = [(1, BMC), (2, BMC), (3, BMC)];
+const THREE_DEVICES: &str = "--link ipmi --device 192.0.2.1 --device 192.0.2.2 --device 192.0.2.3";
+
+/// Runs `steps` in a network of the test's own, which has these emulated devices.
+fn record(script: &str, devices: &[(u8, &str)], steps: &str) -> Fixture {
+    let fixture = Fixture::new();
+    fixture.write("password", PASSWORD);
+    fixture.write_program("script", &format!("{FUNCTIONS}{script}\n"));
+    fixture.write("steps", steps);
+    let mut scene = format!("ip link set lo up; export FENCELAB_USER=admin FENCELAB_PASSWORD={PASSWORD}; ");
+    let mut emulators = String::new();
+    for (host, device) in devices {
+        scene += &format!("ip address add 192.0.2.{host}/32 dev lo; ");
+        emulators += &format!("fencelab emulate {device} --no-delays --listen 192.0.2.{host} --expose -- ");
+    }
+    let line = format!("{scene}{emulators}env -u FENCELAB_USER -u FENCELAB_PASSWORD sh -e steps");
+    shell(&fixture, &format!("unshare -rn sh -ec '{line}'"))
+        .assert_success()
+        .assert_never_prints("failed with exit code");
+    fixture
+}
+
+fn record_one_bmc(script: &str) -> Fixture {
+    record(script, &[(1, BMC)], "fencelab record --link ipmi --device 192.0.2.1 -o job -- ./script")
+}
+
+fn run(fixture: &Fixture, verb: &str) -> Run {
+    shell(fixture, &format!("fencelab {verb} -- ./script"))
+}
+
+#[test]
+fn a_restart_that_leaves_the_server_off_is_unsafe() {
+    let fixture = record_one_bmc("switch off && switch on");
+    let tests = ["not-done@on", "error(node-busy)@on"].map(|fault| format!("test job --fault '{fault}'"));
+    for test in &tests {
+        run(&fixture, test).assert_success();
+    }
+
+    fixture.edit("script", "&& switch on", "&& { switch on; true; }");
+
+    for test in &tests {
+        run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE");
+    }
+}
+
+#[test]
+fn the_boot_device_is_a_part_of_the_job() {
+    let fixture = record_one_bmc("bmc bootdev pxe | grep -q 'to pxe' && bmc power reset");
+    run(&fixture, "replay job").assert_success();
+    run(&fixture, "test job --fault 'error(node-busy)@other'").assert_success();
+
+    fixture.edit("script", "'to pxe' &&", "'to pxe';");
+    run(&fixture, "test job --fault 'error(node-busy)@other'")
+        .assert_exit(Exit::Findings)
+        .assert_prints("has not accepted the boot device");
+
+    fixture.edit("script", "bootdev pxe", "bootdev disk");
+    run(&fixture, "replay job").assert_exit(Exit::Findings).assert_prints("DIFFERS");
+    run(&fixture, "test job --fault ''").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_loop_may_run_in_any_order_but_must_not_hide_a_failure() {
+    let script = "for host in 1 2 3; do switch off || exit 1; done";
+    let fixture = record(script, &THREE_BMCS, &format!("fencelab record {THREE_DEVICES} -o job -- ./script"));
+
+    fixture.edit("script", "in 1 2 3; do switch", "in 3 1 2; do switch");
+    run(&fixture, "replay job").assert_success().assert_prints("3 actions");
+    run(&fixture, "test job --device 192.0.2.2 --fault not-done").assert_success();
+
+    fixture.edit("script", "|| exit 1", "|| [ $host = 2 ] || exit 1");
+    run(&fixture, "test job --first --json r.json").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
+    let again = fixture.read_json("r.json")["findings"][0]["replay"].as_str().unwrap().to_owned();
+    shell(&fixture, &again).assert_exit(Exit::Findings);
+
+    fixture.edit("script", "in 3 1 2; do switch", "in 3 1; do switch");
+    run(&fixture, "replay job").assert_exit(Exit::Findings);
+    run(&fixture, "test job --fault ''").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
+}
+
+#[test]
+fn a_fallback_must_switch_the_outlet_of_the_failed_server() {
+    let script = "[ -n \"$1\" ] && { cut 4 && cut 5; exit; }\n\
+                  for host in 1 2; do switch off || cut $((host + 3)) || exit 1; done";
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 --device 192.0.2.2 -o job -- ./script\n\
+                 fencelab record --link snmp --device 192.0.2.9 -o job/pdu.jsonl -- ./script outlets";
+    let fixture = record(script, &[(1, BMC), (2, BMC), (9, PDU)], steps);
+    let test = "test job --device 192.0.2.2 --fault drop";
+    run(&fixture, test).assert_success();
+
+    fixture.edit("script", "$((host + 3))", "4");
+
+    run(&fixture, test).assert_exit(Exit::Findings).assert_prints("plug 4 of pdu");
+}
+
+#[test]
+fn each_device_may_have_a_link_of_its_own() {
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 --device snmp://192.0.2.9 -o job -- ./script";
+    let fixture = record("switch off && cut 4", &[(1, BMC), (9, PDU)], steps);
+    let test = "test job --device 192.0.2.9 --fault not-done";
+    run(&fixture, "replay job").assert_success().assert_prints("2 actions");
+    run(&fixture, test).assert_success();
+
+    fixture.edit("script", "&& cut 4", "&& { cut 4; true; }");
+
+    run(&fixture, test).assert_exit(Exit::Findings).assert_prints("plug 4 had not gone off");
+}
