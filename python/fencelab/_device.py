@@ -1,6 +1,5 @@
 """An emulated device, and the process that emulates it."""
 
-import difflib
 import json
 import os
 import subprocess
@@ -9,13 +8,14 @@ import tempfile
 import time
 from dataclasses import dataclass  # novermin
 from pathlib import Path
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from . import _keeper, _program
 from ._control import Control
 from ._errors import FencelabError
-from ._snapshots import Faults, Plugs
+from ._faults import Faults
 from ._warnings import warn
 
 if TYPE_CHECKING:
@@ -30,8 +30,6 @@ else:
     Power = str
 
 _POLL_SECONDS = 0.02
-# `fault` and `fautls` are this similar to `faults`, and `results` and `defaults_file` are not.
-_MISSPELLING_SIMILARITY = 0.8
 
 
 @dataclass(frozen=True)
@@ -47,14 +45,23 @@ class Endpoint:
 class Device:
     """An emulated device. It runs until :meth:`close`, or until its ``with`` block or Python ends."""
 
+    # A misspelt attribute, such as `fault`, raises an error.
+    __slots__ = (
+        "_control",
+        "_differences_read",
+        "_folder",
+        "_log",
+        "_login",
+        "_process",
+        "ca_file",
+        "endpoints",
+        "name",
+    )
+
     name: str
     """The device's name, such as ``apc/rpdu``."""
     endpoints: "dict[str, Endpoint]"
     """Its protocols by name: ``ipmi``, ``redfish``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
-    user: str
-    """The user that the device accepts."""
-    password: str
-    """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
     ca_file: str
     """The path of the certificate with which a client of HTTPS can check that of the device."""
 
@@ -92,8 +99,7 @@ class Device:
         self.name = ready["device"]
         # If the user has set a password, the line names its variable instead of showing it.
         password = ready["password"] if "password" in ready else environment[ready["password-env"]]
-        self.user = str(ready["user"])
-        self.password = str(password)
+        self._login = str(ready["user"]), str(password)
         self._control = Control(ready["control"], ready["number"])
         faces = self._control.request("GET")["faces"]
         self.endpoints = {
@@ -101,13 +107,15 @@ class Device:
             for face in faces
         }
 
-    def __setattr__(self, name: str, value: object) -> None:
-        """Set any attribute, and warn if the test probably expects the device to change."""
-        if name in ("user", "password") and getattr(self, name, value) != value:
-            warn(f"the device still accepts its old {name}; pass `{name}=` to emulate() to choose another")
-        elif name != "faults" and difflib.get_close_matches(name, ["faults"], cutoff=_MISSPELLING_SIMILARITY):
-            warn(f"setting `{name}` has no effect on the device; did you mean `faults`?")
-        super().__setattr__(name, value)
+    @property
+    def user(self) -> str:
+        """The user that the device accepts."""
+        return self._login[0]
+
+    @property
+    def password(self) -> str:
+        """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
+        return self._login[1]
 
     @property
     def address(self) -> str:
@@ -127,9 +135,9 @@ class Device:
         raise FencelabError(message)
 
     @property
-    def plugs(self) -> "dict[str, Power]":
-        """The true state of each plug, at this moment. It is a copy; :meth:`set_plug` switches a plug."""
-        return Plugs((plug["plug"], plug["power"]) for plug in self._control.request("GET", "/plugs"))
+    def plugs(self) -> "Mapping[str, Power]":
+        """The true state of each plug, at this moment. It is read-only; :meth:`set_plug` switches a plug."""
+        return MappingProxyType({plug["plug"]: plug["power"] for plug in self._control.request("GET", "/plugs")})
 
     def wait_for(self, plug: "str | int", power: Power, timeout: float = 30) -> None:
         """Return when a plug has this power.
@@ -273,4 +281,4 @@ def emulate(
     arguments += [] if delays else ["--no-delays"]
     arguments += [f"--plug={plug}={power}" for plug, power in (plugs or {}).items()]
     arguments += [f"--fault={fault}" for fault in ([faults] if isinstance(faults, str) else faults)]
-    return Device([*arguments, "--", os.fspath(device)], variables)
+    return Device([*arguments, os.fspath(device)], variables)

@@ -81,29 +81,20 @@ def test_faults_that_are_changed_in_place_reach_the_device(fencelab_emulate):
     assert bmc.faults == []
 
 
-@pytest.mark.filterwarnings("error")
-def test_the_expected_state_can_be_built_from_the_plugs(fencelab_emulate, capsys):
+def test_the_expected_state_can_be_built_from_the_plugs(fencelab_emulate):
     pdu = fencelab_emulate("apc/rpdu")
-    expected = pdu.plugs
-    expected["4"] = "off"
+    expected = {**pdu.plugs, "4": "off"}
     assert pdu.plugs != expected
     pdu.set_plug("4", "off")
     assert pdu.plugs == expected
-    del expected
-    pdu.rack = "A7"
-    assert pdu.rack == "A7"
-    assert capsys.readouterr().err == ""
 
 
-def test_a_change_that_is_lost_gives_a_warning(fencelab_emulate):
+def test_a_change_that_would_be_lost_raises_an_error(fencelab_emulate):
     pdu = fencelab_emulate("apc/rpdu")
-    with pytest.warns(UserWarning, match="set_plug"):
+    with pytest.raises(TypeError):
         pdu.plugs["3"] = "off"
-    with pytest.warns(UserWarning, match="set_plug"):
-        pdu.plugs.update({"3": "off"})
-    assert pdu.plugs["3"] == "on"
-    for name, advice in [("fault", "did you mean"), ("user", "emulate"), ("password", "emulate")]:
-        with pytest.warns(UserWarning, match=advice):
+    for name in ["fault", "user", "password"]:
+        with pytest.raises(AttributeError):
             setattr(pdu, name, "other")
 
 

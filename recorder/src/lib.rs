@@ -14,7 +14,6 @@
 
 pub mod anonymize;
 pub mod crawl;
-pub mod decode;
 pub mod dialogues;
 pub mod export;
 pub mod fabric;
@@ -35,7 +34,4 @@ pub mod walk;
 pub use link::DeviceLink;
 pub use place::ListenLocation;
 pub use proxy::RecordingProxy;
-// The earlier name of the module.
-#[doc(hidden)]
-pub use redacting_writer as tape;
 pub use redacting_writer::RedactingWriter;

@@ -78,8 +78,6 @@ impl ClientTrust {
     pub const LENIENT: &str = "# StrictHostKeyChecking no";
 }
 
-/// The earlier name of [`LinkKind`].
-pub use LinkKind as Carries;
 
 /// Whether a link carries datagrams or streams, with the settings for that kind.
 #[derive(Clone)]

@@ -61,12 +61,5 @@ pub use transcript::Transcript;
 pub use version::FormatVersion;
 pub use writer::Writer;
 
-// The README's functions take or return these types, so their earlier names keep working.
-#[doc(hidden)]
-pub use self::{
-    ActionMark as Mark, EventKind as Kind, MessageBody as Body, TranscriptEvent as Event,
-    TranscriptHeader as Header,
-};
-
 /// A JSON object that keeps the order of its fields.
 pub type Map = serde_json::Map<String, serde_json::Value>;

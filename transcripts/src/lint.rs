@@ -19,8 +19,6 @@ use crate::{
     encode, json, redact,
 };
 
-/// The earlier name of [`LintFinding`].
-pub use LintFinding as Finding;
 
 /// One problem in a transcript.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -10,8 +10,6 @@ use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, audit};
 pub use fencelab_secrets::{SHORTEST, Secret, given};
 
-/// The earlier name of [`SecretScan`].
-pub use SecretScan as Scan;
 use serde_json::Value;
 
 use crate::{Error, EventKind, Map, MessageBody, RecordedBytes, TranscriptEvent, TranscriptHeader};

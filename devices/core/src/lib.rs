@@ -86,5 +86,3 @@ pub use shape::SiteVariation;
 pub use shell::ShellVariables;
 pub use spec::{ConsoleCarrier, DeviceLabels, DeviceSpec};
 
-/// The earlier name of [`DeviceOutput`].
-pub use DeviceOutput as Output;

@@ -56,7 +56,7 @@ pub(crate) struct ContributeArgs {
     #[arg(required = true, value_name = "RECORDING")]
     files: Vec<PathBuf>,
     /// The new folder. The default is VENDOR/MODEL. The text for the pull request is written beside the folder.
-    #[arg(short, long, visible_alias = "folder", value_name = "FOLDER")]
+    #[arg(short, long, value_name = "FOLDER")]
     output: Option<PathBuf>,
     /// Verify this device (vendor/model, or its folder), and add the recordings to a copy of it. By default,
     /// fencelab does this if its corpus has a device of the same vendor and model.

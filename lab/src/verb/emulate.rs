@@ -52,7 +52,7 @@ Examples:
 )]
 pub(crate) struct EmulateArgs {
     /// The devices: vendor/model, as `fencelab list` shows them, a folder with a device.toml, or a transcript (*.jsonl).
-    #[arg(required_unless_present = "client", value_name = "DEVICE")]
+    #[arg(required = true, value_name = "DEVICE")]
     devices: Vec<String>,
     #[command(flatten)]
     corpus: CorpusArgs,
@@ -146,18 +146,6 @@ pub(crate) struct EmulateArgs {
 }
 
 impl EmulateArgs {
-    /// Takes the words after `--` for devices if none stands before it, or if each of them names one.
-    fn claim_devices(&mut self) -> Result<(), VerbError> {
-        if self.client.is_empty() {
-            return Ok(());
-        }
-        let corpus = self.corpus.all()?;
-        if self.devices.is_empty() || self.client.iter().all(|word| corpus.folder(word).is_ok()) {
-            self.devices.append(&mut self.client);
-        }
-        Ok(())
-    }
-
     fn has_command(&self) -> bool {
         !self.command.is_empty() || !self.client.is_empty()
     }
@@ -199,8 +187,7 @@ pub(crate) fn parse_faults(text: &str) -> Result<FaultList, FaultError> {
     Fault::parse_all(text).map(FaultList)
 }
 
-pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
-    args.claim_devices()?;
+pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     address::check_listen_address(args.listen, args.expose)?;
     if let Some(control) = &args.control {
         address::check_listen_address(control.socket.ip(), args.expose)?;

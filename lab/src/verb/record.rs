@@ -83,7 +83,7 @@ pub(crate) struct RecordArgs {
     ///
     /// Repeat the option for a command that uses several devices, and name a folder with --output. A device with
     /// another link than --link is written as LINK://HOST, for example snmp://pdu7.
-    #[arg(long = "device", visible_aliases = ["address", "interface"], value_name = "HOST[:PORT]|PATH", required = true)]
+    #[arg(long = "device", visible_alias = "interface", value_name = "HOST[:PORT]|PATH", required = true)]
     devices: Vec<String>,
     /// The one of those devices that these options are about.
     #[arg(skip)]

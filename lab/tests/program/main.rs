@@ -38,7 +38,6 @@ mod origins;
 mod packed;
 mod process;
 mod programs;
-mod promised_api;
 mod pull_request;
 mod record;
 mod recorded_call;

@@ -66,7 +66,7 @@ fn bench_fabric() {
     let fixture = Fixture::new();
     fixture.write("a.json", include_str!("../../../stack/fabric/tests/data/report-1.8.json"));
 
-    assert_writes(&fixture, "bench fabric --from-report a.json", "bench-fabric", Exit::Success);
+    assert_writes(&fixture, "bench fabric --report a.json", "bench-fabric", Exit::Success);
 }
 
 #[test]

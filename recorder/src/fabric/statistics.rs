@@ -67,13 +67,6 @@ pub struct Statistics {
 }
 
 impl Statistics {
-    /// The earlier name of [`Self::from_transcript`].
-    #[deprecated(note = "use `from_transcript`")]
-    #[must_use]
-    pub fn of(transcript: &Transcript) -> Option<Self> {
-        Self::from_transcript(transcript)
-    }
-
     /// Computes the statistics of a transcript. Returns `None` if it is not cluster traffic.
     pub fn from_transcript(transcript: &Transcript) -> Option<Self> {
         let mut counter = Counter::new(&transcript.header)?;

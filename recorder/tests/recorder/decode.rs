@@ -1,15 +1,17 @@
 //! The two SNMP decoders agree on every datagram of the captures, on frozen samples and on any valid message.
 //! Where one of them cannot read something, that case is a known one.
 
+mod blind_spots;
 mod comparison;
 
 use fencelab_peers::captures;
-use fencelab_recorder::decode::blind_spot;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{
     Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, ScopedData, ScopedPdu, TrapV1, UsmParameters,
     V3Message, Value, Version,
 };
+
+use self::blind_spots::blind_spot;
 use pcap_file::pcap::PcapReader;
 use proptest::prelude::*;
 use snmp_parser::parse_snmp_generic_message;

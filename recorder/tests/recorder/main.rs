@@ -5,7 +5,6 @@ mod captures;
 mod common;
 mod console_files;
 mod console_kinds;
-#[expect(deprecated, reason = "the comparison with snmp-parser needs its blind spots")]
 mod decode;
 mod fabric_captures;
 mod fabric_key;

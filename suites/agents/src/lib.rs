@@ -62,5 +62,11 @@ pub use runner::{
 };
 pub use search::plan::{Plan, RunProgress};
 
-/// The earlier name of [`RunProgress`].
-pub use RunProgress as Progress;
+
+// Compiles the examples of the READMEs. They are all here, because each crate with doctests links a program for them.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+#[doc = include_str!("../../../devices/core/README.md")]
+#[doc = include_str!("../../../stack/agents/README.md")]
+#[doc = include_str!("../../../transcripts/README.md")]
+struct Readmes;

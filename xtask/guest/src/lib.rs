@@ -63,3 +63,8 @@ pub use options::{Accel, GuestFile, Kernel, Options, Rdma};
 pub use port::PortFraming;
 pub use process::{GuestOutput, Process};
 pub use switch::GuestSwitch;
+
+// Compiles the example of the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

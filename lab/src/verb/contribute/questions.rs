@@ -27,7 +27,7 @@ pub(super) struct FactArgs {
     firmware: Option<String>,
     /// The licence under which you publish the recordings, as an SPDX expression. fencelab's device corpus accepts
     /// CC0-1.0.
-    #[arg(long, alias = "license", value_name = "SPDX")]
+    #[arg(long, value_name = "SPDX")]
     licence: Option<String>,
     /// The person or company that contributes the recordings. This name is published.
     #[arg(long, value_name = "NAME")]

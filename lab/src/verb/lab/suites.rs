@@ -35,7 +35,7 @@ pub(in crate::verb) struct HardwareArgs {
     #[arg(long, value_name = "ID", requires = "report", conflicts_with_all = ["fault", "action", "power", "suite", "property"])]
     finding: Option<String>,
     /// Read the finding from this JSON report. To write a report, use --json or --html.
-    #[arg(long, visible_alias = "from-report", value_name = "FILE", requires = "finding")]
+    #[arg(long, value_name = "FILE", requires = "finding")]
     report: Option<PathBuf>,
 }
 

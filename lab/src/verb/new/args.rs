@@ -24,7 +24,7 @@ This really switches the plugs. The exit code is that of `fencelab test`, or 4 i
 #[command(after_help = EXAMPLES)]
 pub(crate) struct NewArgs {
     /// The address or the serial port of the real device. With `--link command`, the programs that the agent runs.
-    #[arg(long, visible_alias = "address", value_name = "HOST[:PORT]")]
+    #[arg(long, value_name = "HOST[:PORT]")]
     pub(super) device: String,
     /// A spare plug that may be switched off. May be repeated.
     ///

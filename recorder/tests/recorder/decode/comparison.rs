@@ -22,12 +22,13 @@
 //! an empty string, number and object identifier alike), NSAP addresses (tag 0x45, which it reads as NULL),
 //! and bytes after the end of a value or message.
 
-use fencelab_recorder::decode::blind_spot;
 use fencelab_wire::snmp::value::tag;
 use fencelab_wire::snmp::{
     Binding, Message, Oid, Pdu, PduBody, ScopedData, ScopedPdu, TrapV1, UsmParameters, V3Message, Value,
     Version,
 };
+
+use super::blind_spots::blind_spot;
 use snmp_parser::asn1_rs::{self, Any};
 use snmp_parser::{
     NetworkAddress, ObjectSyntax, ScopedPduData, SecurityParameters, SnmpGenericMessage, SnmpMessage,

@@ -23,13 +23,6 @@ mod world;
 
 pub use error::LinkError;
 pub use fencelab_wire::serial::Line as SerialLine;
-pub use stream::{ReadResult, SshLogin, StreamLink, StreamTransport, Way};
+pub use stream::{ReadResult, SshLogin, StreamLink, StreamTransport};
 pub use target::{AddressFamily, LinkTarget};
 pub use world::{DatagramLink, LogLevel, World};
-
-// The methods of `World` take or return these types, so their earlier names keep working.
-#[doc(hidden)]
-pub use self::{
-    DatagramLink as Datagrams, LinkTarget as Target, LogLevel as Level, ReadResult as Heard,
-    StreamLink as Stream,
-};

@@ -6,8 +6,6 @@ use fencelab_wire::{Secret, serial::Line};
 
 use crate::LinkError;
 
-/// The earlier name of [`StreamTransport`].
-pub use StreamTransport as Way;
 
 /// The transport of a stream, with what is needed to open it.
 #[derive(Clone, Debug, Eq, PartialEq)]

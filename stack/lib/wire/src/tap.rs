@@ -11,8 +11,6 @@ pub enum Direction {
     FromDevice,
 }
 
-/// The earlier name of [`TapEvent`].
-pub use TapEvent as Seen;
 
 /// An event that a listener has observed: a message, or the start or end of a session.
 #[derive(Clone, Debug, PartialEq)]

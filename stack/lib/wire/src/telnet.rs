@@ -45,15 +45,11 @@ mod scan;
 pub mod signal;
 mod subnegotiation;
 
-/// The earlier name of [`ReceivedData`].
-pub use codec::ReceivedData as Received;
 pub use codec::{ReceivedData, Telnet};
 pub use com_port::ComPort;
 pub use command::NegotiationVerb;
 pub use config::Config;
 pub use listener::TelnetObserver;
-/// The earlier name of [`TelnetObserver`].
-pub use listener::TelnetObserver as Listener;
 pub use opt::{OptionSide, TelnetOption};
 pub use port_server::PortServer;
 pub use signal::TelnetSignal;

@@ -57,7 +57,6 @@ pub(super) enum CampaignPart {
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
     Agents,
     /// The complete set for each of ClusterLabs' agents that has not had the present one. It adds the cases of new bugs.
-    #[value(alias = "safety")]
     Survey,
     /// The case of each known bug of those agents. It renews the built-in list, the records of `check` and docs/safety.md.
     KnownBugs,

@@ -6,6 +6,5 @@ mod import_circles;
 mod imports;
 mod limits;
 mod manual;
-mod promises;
 mod suites_layers;
 mod workspace;

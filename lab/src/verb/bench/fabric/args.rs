@@ -83,7 +83,7 @@ pub(crate) struct FabricArgs {
     #[arg(long, default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     pub(super) ip: IpAddr,
     /// The name of the RDMA adapter, such as mlx5_0. The default is the adapter that has the node's IP address.
-    #[arg(long, visible_alias = "adapter", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     pub(super) device: Option<String>,
     /// The traffic class of RDMA packets, as in perftest. On RoCE it is 4 times the DSCP of the lossless queue, such as 104 for 26.
     #[arg(long, value_name = "0-255", default_value_t = 0)]
@@ -138,7 +138,7 @@ pub(crate) struct FabricArgs {
     #[arg(long, requires = "baseline")]
     pub(super) strict: bool,
     /// Measure nothing: show this JSON report, or compare it with --baseline.
-    #[arg(long, visible_alias = "from-report", value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
     pub(super) report: Option<PathBuf>,
     /// Write the key figures to this file for github-action-benchmark (customSmallerIsBetter).
     #[arg(long, value_name = "FILE")]

@@ -1,21 +1,10 @@
-//! Deprecated functions for SNMP datagrams. Use [`Message::parse`].
+//! The messages that snmp-parser cannot read.
 
 use fencelab_wire::snmp::value::tag;
 use fencelab_wire::snmp::{Binding, Message, Pdu, PduBody, ScopedData, TrapV1, V3Message, Value, Version};
 
-/// Decodes a datagram.
-///
-/// # Errors
-/// It is not an SNMP message.
-#[deprecated(note = "use `fencelab_wire::snmp::Message::parse`")]
-pub fn decode(datagram: &[u8]) -> Result<Message, String> {
-    Message::parse(datagram).map_err(|error| format!("not an SNMP message: {error}"))
-}
-
 /// Returns the feature of a message that snmp-parser cannot read, if it has one.
-#[deprecated(note = "the recorder does not use snmp-parser")]
-#[must_use]
-pub fn blind_spot(message: &Message) -> Option<&'static str> {
+pub(super) fn blind_spot(message: &Message) -> Option<&'static str> {
     let of_body = |body: &PduBody, is_v1: bool| match body {
         PduBody::Pdu(pdu) => pdu_blind_spot(pdu, is_v1),
         PduBody::TrapV1(trap) => trap_blind_spot(trap),
