@@ -1,5 +1,7 @@
 //! Renders the HTML page of `fencelab check`.
 
+pub(crate) mod text;
+
 use fencelab_check::{
     CheckFinding, CheckReport, CheckVerdict, FencingRoute, FixCommands, NodeFenceability, NodeReport,
     RouteDevice, Severity,

@@ -21,6 +21,7 @@ pub(super) use self::rehearsal::{find_models, rehearse};
 use self::result::CheckResult;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::check::text::CheckFile;
 use crate::report::publish::ReportOptions;
 use crate::scratch::ScratchFolder;
 use crate::signals;
@@ -58,6 +59,9 @@ pub(crate) struct CheckArgs {
     /// Do not run the installed agents against emulated devices.
     #[arg(long)]
     no_rehearsal: bool,
+    /// Print the whole report, even if it does not fit one screen.
+    #[arg(long, short)]
+    verbose: bool,
     #[command(flatten)]
     corpus: CorpusArgs,
 }
@@ -67,6 +71,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let source = source_of(&args.files);
     let mut input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     input.accepted.clone_from(&args.accept);
+    let tool = input.likely_tool();
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
     // A program can have only one such folder, so all runs of agents share it. The first is that for the metadata.
@@ -89,7 +94,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }
 
-    let result = CheckResult { source: &source, report: &report };
+    let result = CheckResult { args, source: &source, file: CheckFile::new(report), tool };
     args.reports.publish(&result, TermPainter::stdout(ColorChoice::default()))
 }
 

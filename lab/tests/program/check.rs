@@ -61,6 +61,64 @@ fn show_prints_a_saved_report() {
 }
 
 #[test]
+fn show_prints_all_that_the_check_has_printed() {
+    let fixture = Fixture::new();
+    fixture.copy("docs/examples/broken-cluster/cib.xml", "cib.xml");
+    fixture.copy("stack/cluster/check/tests/logs/2.1-journal/password.log", "log");
+    let run = fixture.run("check --no-rehearsal cib.xml log --verbose --json check.json");
+
+    let shown = fixture.run("show check.json");
+
+    let (report, next) = run.stdout().trim_end().rsplit_once('\n').unwrap();
+    assert_eq!(shown.assert_success().stdout().trim_end(), report);
+    assert!(next.ends_with("fencelab check cib.xml log fix.sh --no-rehearsal"), "{next}");
+}
+
+#[test]
+fn a_report_of_the_first_format_is_shown_with_its_commands() {
+    let fixture = Fixture::new();
+    fixture.copy("lab/tests/stored/reports/check-1.0.json", "new.json");
+    let Value::Object(mut report) = fixture.read_json("new.json") else { panic!("it is no object") };
+    report.retain(|name, _| {
+        ["cluster", "verdict", "nodes", "findings", "fencings", "remarks"].contains(&&**name)
+    });
+    fixture.write("old.json", Value::Object(report).to_string());
+
+    for command in ["show new.json", "show old.json"] {
+        let run = fixture.run(command);
+
+        run.assert_success()
+            .assert_prints("\n    pcs stonith update pdu 'pcmk_host_map=n1:1;n2:2;n3:PLUG'\n");
+        assert!(run.stdout().ends_with("FAILED: A node cannot be fenced.\n"), "{run}");
+    }
+}
+
+#[test]
+fn a_long_result_fits_one_screen_and_ends_with_the_next_command() {
+    let fixture = Fixture::new();
+    let nodes = String::from_iter((1..=40).map(|number| format!(" n{number}")));
+    let device = |number| {
+        format!(
+            "pcs stonith create d{number} external/ipmi ipaddr=192.0.2.{number} hostname=n{number} colour=red\n"
+        )
+    };
+    fixture.write("many", format!("pcs cluster setup c{nodes}\n{}", String::from_iter((1..=40).map(device))));
+    fixture.copy("stack/cluster/check/tests/logs/2.1-journal/second-level.log", "log");
+
+    for input in ["many", "log", "many log"] {
+        let run = fixture.run(&format!("check --no-rehearsal {input}"));
+
+        let lines = Vec::from_iter(run.stdout().lines());
+        assert!(lines.len() <= 40, "{run}");
+        assert!(lines.last().unwrap().contains(" fencelab check "), "{run}");
+        // A part of a plan may do harm.
+        assert!([0, 40].contains(&run.stdout().matches("colour=\n").count()), "{run}");
+    }
+    let whole = fixture.run("check --no-rehearsal many --verbose");
+    assert_eq!(whole.stdout().matches("colour=\n").count(), 40, "{whole}");
+}
+
+#[test]
 fn json_replaces_the_text() {
     let run = with_shared_plug().run("check --no-rehearsal cib.xml --json");
 

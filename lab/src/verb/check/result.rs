@@ -1,27 +1,77 @@
 //! The result of `fencelab check`, in the form of each report.
 
-use fencelab_check::{CheckAnswer, CheckFinding, CheckReport, CheckVerdict, Severity};
+use std::path::{Path, PathBuf};
+
+use fencelab_base::shell::shell_quote;
+use fencelab_check::{Brevity, CheckFinding, CheckVerdict, ClusterTool, Severity};
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
-use crate::conclusion::{Answer, Conclusion};
+use super::CheckArgs;
+use crate::conclusion::Conclusion;
 use crate::exit::VerbError;
+use crate::report::check::text::CheckFile;
 use crate::report::envelope::{Envelope, ReportKind};
 use crate::report::publish::VerbResult;
-use crate::report::{check as page, junit_file};
-use crate::terminal::TermPainter;
+use crate::report::{annotations, check as page, junit_file};
+use crate::terminal::{self, TermPainter};
 
 pub(super) struct CheckResult<'a> {
+    pub(super) args: &'a CheckArgs,
     /// The name of all input.
     pub(super) source: &'a str,
-    pub(super) report: &'a CheckReport,
+    pub(super) file: CheckFile,
+    pub(super) tool: ClusterTool,
 }
 
-/// The JSON of a check, which begins with its answer.
-#[derive(serde::Serialize)]
-struct JsonReport<'a> {
-    answer: CheckAnswer,
-    #[serde(flatten)]
-    report: &'a CheckReport,
+impl CheckResult<'_> {
+    fn next_command(&self) -> String {
+        let CheckArgs { files, corosync, probe, .. } = self.args;
+        let report = &self.file.report;
+        let mut inputs = String::from_iter(files.iter().map(|path| argument(path)));
+        if report.verdict == CheckVerdict::Passed && *probe {
+            inputs.extend(corosync.as_deref().map(argument));
+            return format!("To see what a failure does: fencelab drill{inputs}");
+        }
+        if report.verdict == CheckVerdict::Passed && !report.nodes.is_empty() {
+            return "To ask the real devices, run on a cluster node: fencelab check --probe".to_owned();
+        }
+
+        let options = self.repeated_options();
+        if report.nodes.is_empty() && !files.is_empty() {
+            return format!(
+                "To add the configuration: pcs config | fencelab check -{}",
+                without_stdin(files)
+            );
+        }
+        if report.plan.fixes.is_empty() || files.is_empty() || *probe {
+            return format!("To check again after a change: fencelab check{inputs}{options}");
+        }
+        format!(
+            "To try the plan, save its commands as fix.sh and run: fencelab check{inputs} fix.sh{options}"
+        )
+    }
+
+    /// Returns the options that decide the verdict.
+    fn repeated_options(&self) -> String {
+        let CheckArgs { corosync, accept, probe, no_rehearsal, .. } = self.args;
+        let mut options =
+            String::from_iter(corosync.iter().map(|path| format!(" --corosync{}", argument(path))));
+        options.extend(accept.iter().map(|it| format!(" --accept {}", shell_quote(&it.to_string()))));
+        options.extend(probe.then_some(" --probe"));
+        options.extend(no_rehearsal.then_some(" --no-rehearsal"));
+        options
+    }
+}
+
+/// Returns a path as a further word of a command.
+fn argument(path: &Path) -> String {
+    let is_like_option = path != "-" && path.to_string_lossy().starts_with('-');
+    let path = if is_like_option { &Path::new(".").join(path) } else { path };
+    format!(" {}", shell_quote(&path.to_string_lossy()))
+}
+
+fn without_stdin(files: &[PathBuf]) -> String {
+    files.iter().filter(|path| *path != "-").map(|path| argument(path)).collect()
 }
 
 impl VerbResult for CheckResult<'_> {
@@ -30,31 +80,35 @@ impl VerbResult for CheckResult<'_> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let answer = match self.report.verdict {
-            CheckVerdict::Passed => Answer::Passed,
-            CheckVerdict::Failed => Answer::Failed,
-            CheckVerdict::Unknown => Answer::Undecided,
-        };
-        Conclusion::new(answer, format!("{}: {}", answer.label(), self.report.answer().what))
+        self.file.conclusion().with_next(Some(self.next_command()))
     }
 
     fn details(&self, _: TermPainter) -> String {
-        self.report.to_string()
+        self.file.whole_text()
+    }
+
+    fn text(&self, conclusion: &Conclusion, pen: TermPainter) -> String {
+        let brevity =
+            if self.args.verbose { Brevity::Whole } else { self.file.brevity_for_screen(self.tool) };
+        let hint = (brevity != Brevity::Whole).then(|| "Add --verbose to see the whole report.".to_owned());
+        let details = self.file.text(brevity, self.tool);
+        let conclusion = conclusion.clone().with_notes(hint);
+        annotations::without_commands(conclusion.after(&details, terminal::width(), pen))
     }
 
     fn json(&self, conclusion: &Conclusion) -> Result<String, VerbError> {
-        let body = JsonReport { answer: self.report.answer(), report: self.report };
-        Envelope::around_answer(ReportKind::Check, conclusion, &body).render_ascii()
+        Envelope::around_answer(ReportKind::Check, conclusion, &self.file).render_ascii()
     }
 
     fn junit(&self) -> Vec<TestSuite> {
-        let mut suite = TestSuite::new(self.report.cluster.as_deref().unwrap_or(self.source));
-        suite.add_test_cases(self.report.findings.iter().map(test_case));
+        let report = &self.file.report;
+        let mut suite = TestSuite::new(report.cluster.as_deref().unwrap_or(self.source));
+        suite.add_test_cases(report.findings.iter().map(test_case));
         vec![suite]
     }
 
     fn html(&self, _: &Conclusion) -> String {
-        page::html(self.source, self.report)
+        page::html(self.source, &self.file.report)
     }
 }
 

@@ -5,12 +5,12 @@ use std::path::Path;
 use fencelab_base::input::InputKind;
 use fencelab_fabric::bench::FabricReport;
 use fencelab_host::terminal::harmless_lines;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::saved;
 use crate::conclusion::Conclusion;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::check::text::CheckFile;
 use crate::report::compare::file::ComparisonFile;
 use crate::report::envelope::{ReportHead, ReportKind};
 use crate::report::ocf::OcfResult;
@@ -49,7 +49,10 @@ pub(super) fn render(
         ReportKind::BenchFabric => {
             (fabric::terminal(&read::<FabricReport>(path)?, None, pen, terminal::width()), None)
         }
-        ReportKind::Check => (text(&check_lines(read(path)?)), None),
+        ReportKind::Check => {
+            let file: CheckFile = read(path)?;
+            return Ok(file.conclusion().after(&file.whole_text(), terminal::width(), pen));
+        }
         ReportKind::Compare => (text(&read::<ComparisonFile>(path)?.lines()), None),
         ReportKind::Quorum => (harmless_lines(&read::<QuorumFile>(path)?.text), None),
         ReportKind::Verify => (text(&read::<VerificationFile>(path)?.lines()), None),
@@ -82,59 +85,4 @@ fn replay(path: &Path, pen: TermPainter) -> Result<(String, Option<Conclusion>),
         details += &format!("\n{}", table::changes_for_terminal(&timings));
     }
     Ok((details, conclusion))
-}
-
-#[derive(Deserialize)]
-struct SavedCheck {
-    /// Earlier formats have no plan, but commands in each finding.
-    plan: Option<fencelab_check::RepairPlan>,
-    /// The first reports have none.
-    answer: Option<SavedAnswer>,
-    verdict: String,
-    findings: Vec<SavedFinding>,
-}
-
-#[derive(Deserialize)]
-struct SavedAnswer {
-    what: String,
-    why: String,
-    advice: String,
-}
-
-#[derive(Deserialize)]
-struct SavedFinding {
-    severity: String,
-    kind: String,
-    reason: String,
-    #[serde(default)]
-    accepted: bool,
-    fix: Option<SavedFix>,
-}
-
-#[derive(Deserialize)]
-struct SavedFix {
-    pcs: Vec<String>,
-    crm: Vec<String>,
-}
-
-fn check_lines(report: SavedCheck) -> Vec<String> {
-    let mut lines = Vec::new();
-    if let Some(SavedAnswer { what, why, advice }) = report.answer {
-        lines.extend([what, format!("Why: {why}"), format!("Do:  {advice}"), String::new()]);
-    }
-    for SavedFinding { severity, kind, reason, accepted, fix } in report.findings {
-        let accepted = if accepted { "accepted " } else { "" };
-        lines.extend([format!("{accepted}{severity}: {kind}"), format!("  {reason}")]);
-        let fix = fix.filter(|_| report.plan.is_none());
-        let commands = fix.into_iter().flat_map(|SavedFix { pcs, crm }| pcs.into_iter().chain(crm));
-        lines.extend(commands.map(|command| format!("    {command}")));
-        lines.push(String::new());
-    }
-    if let Some(plan) = report.plan.filter(|plan| !plan.is_empty()) {
-        lines.extend([String::new(), "Plan:".to_owned()]);
-        let steps = plan.lines(fencelab_check::ClusterTool::Pcs).into_iter().chain(plan.commands.crm);
-        lines.extend(steps.map(|line| format!("    {line}")));
-    }
-    lines.push(format!("Result: {}.", report.verdict));
-    lines
 }

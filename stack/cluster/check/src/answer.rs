@@ -1,12 +1,12 @@
 //! The three lines with which each output begins: what failed, why, and what to do.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::finding::{FindingRole, first_sentence};
 use crate::{CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedFencing, Severity};
 
 /// The gravest result of a check.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct CheckAnswer {
     /// What failed, or that nothing did.
     pub what: String,

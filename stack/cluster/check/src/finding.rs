@@ -1,12 +1,13 @@
 //! The findings of a check, with their kinds and severities.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::fix::{ConfigChange, FixCommands};
 
 /// Marks the findings that a report treats differently from the others of their kind.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(crate) enum FindingRole {
+    #[default]
     Ordinary,
     /// It says that the input is only a part of a configuration. Each fragment gets it.
     PartialInput,
@@ -15,7 +16,7 @@ pub(crate) enum FindingRole {
 }
 
 /// The severity of a finding. The most severe comes first.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
     /// Fencing fails, or reports a false success, although all hardware works.
@@ -44,7 +45,7 @@ impl Severity {
 macro_rules! kinds {
     ($($(#[$doc:meta])* $kind:ident $name:literal $severity:ident,)*) => {
         /// The kinds of findings.
-        #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+        #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
         pub enum FindingKind {
             $($(#[$doc])* #[serde(rename = $name)] $kind,)*
         }
@@ -181,13 +182,14 @@ impl FindingKind {
 
 /// A mistake or risk in the configuration, with its fix. No text in it holds the value of an option, except
 /// for addresses, plugs, names of nodes, and times.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct CheckFinding {
     /// Its kind.
     pub kind: FindingKind,
     /// The severity of that kind, or a note if the vendors' guides accept this case.
     pub severity: Severity,
     /// Whether the user has accepted it, so that it does not count for the verdict.
+    #[serde(default)]
     pub accepted: bool,
     /// The nodes that it is about.
     pub nodes: Vec<String>,
@@ -196,6 +198,7 @@ pub struct CheckFinding {
     /// What is wrong, and what follows from it.
     pub reason: String,
     /// Whether the report's plan fixes it.
+    #[serde(default)]
     pub planned: bool,
     /// The commands that it has contributed to the plan. For a note, these are optional commands outside the plan.
     pub fix: FixCommands,

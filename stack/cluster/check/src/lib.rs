@@ -22,6 +22,7 @@ mod fix;
 mod gaps;
 mod input;
 mod level_nodes;
+mod line;
 mod log;
 mod ownership;
 mod plan;
@@ -50,6 +51,7 @@ pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::{ClusterTool, FixCommands};
 pub use gaps::InputGaps;
 pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
+pub use line::TextLine;
 pub use log::{
     CauseKind, FencingOutcome, FencingStep, LogCollector, LogGap, LogLine, LoggedCause, LoggedFencing,
     StepKind,
@@ -64,5 +66,6 @@ pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
     ProbeReport, ProbedPlug, RouteDevice,
 };
+pub use text::Brevity;
 pub use version::ReportedVersion;
 pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredRace, WiredRacer, WiredSbd, read_wiring};

@@ -42,5 +42,5 @@ pub use collector::LogCollector;
 pub(crate) use explain::{LogExplanation, explain};
 pub use fencing::{FencingOutcome, FencingStep, LogGap, LogLine, LoggedFencing, StepKind};
 pub(crate) use known_setup::KnownSetup;
-pub(crate) use text::fencing_lines;
+pub(crate) use text::{fencing_lines, fencing_summary};
 pub(crate) use unexplained::quote_agent;

@@ -156,6 +156,7 @@ fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading, root: &Element) 
     let nodes = target.nodes.iter().map(|node| (*node).to_owned()).collect();
     let labels = reading.labels.own.iter().map(|it| log::quote_agent(&it.label, root)).collect();
     let plug = target.candidate.plug.map(str::to_owned);
+    let (state, cause) = (state.to_owned(), cause.map(str::to_owned));
     ProbedPlug { device: target.candidate.id().to_owned(), nodes, plug, labels, state, cause }
 }
 

@@ -1,13 +1,13 @@
-//! The result of a check. Its JSON is part of the interface.
+//! The result of a check. Its JSON is part of the interface, so a member that earlier formats lack needs a default.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::finding::join_with_and;
 use crate::log::LogExplanation;
 use crate::{CheckFinding, LoggedFencing, RepairPlan, ReportedVersion, Severity};
 
 /// The result of a check. `{}` displays it as text.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct CheckReport {
     /// The name of the cluster.
     pub cluster: Option<String>,
@@ -20,10 +20,12 @@ pub struct CheckReport {
     /// The findings, the most severe first.
     pub findings: Vec<CheckFinding>,
     /// What to do about the findings.
+    #[serde(default)]
     pub plan: RepairPlan,
     /// The fencings in the logs, the oldest first, and then the failures of devices.
     pub fencings: Vec<LoggedFencing>,
     /// The devices, each with the result of its rehearsal. It is empty without a rehearsal.
+    #[serde(default)]
     pub rehearsals: Vec<DeviceRehearsal>,
     /// What the real devices have answered, if they were asked.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,7 +35,7 @@ pub struct CheckReport {
 }
 
 /// The conclusion of a check.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckVerdict {
     /// Everything could be evaluated, and no mistake was found.
@@ -55,7 +57,7 @@ impl CheckVerdict {
 }
 
 /// The answer to whether the other nodes can fence a node while all devices work.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeFenceability {
     /// They can.
@@ -69,7 +71,7 @@ pub enum NodeFenceability {
 }
 
 /// The part of a report that shows how one node is fenced.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct NodeReport {
     /// Its name.
     pub name: String,
@@ -95,7 +97,7 @@ pub struct NodeReport {
 }
 
 /// One way to fence a node: a list of devices that must all succeed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct FencingRoute {
     /// The index of the level, if the node has levels.
     pub level: Option<u8>,
@@ -104,7 +106,7 @@ pub struct FencingRoute {
 }
 
 /// A device as it is used for one node.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct RouteDevice {
     /// The id of its resource.
     pub id: String,
@@ -119,7 +121,7 @@ pub struct RouteDevice {
 }
 
 /// One simulated run of an agent.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct AgentCall {
     /// The id of the device.
     pub device: String,
@@ -267,7 +269,7 @@ impl RouteDevice {
 }
 
 /// The part of a report that says whether a device was rehearsed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct DeviceRehearsal {
     /// The id of the device.
     pub device: String,
@@ -280,6 +282,7 @@ pub struct DeviceRehearsal {
     /// The options for which the emulated device had its own values, besides the address and the login.
     pub left_out: Vec<String>,
     /// The options that the device lacks, and that were set to reach the emulated one.
+    #[serde(default)]
     pub supplied: Vec<String>,
     /// The reason why it was not rehearsed, or not for all of its nodes.
     pub obstacle: Option<String>,
@@ -323,7 +326,7 @@ fn count_nodes(nodes: &[&String]) -> String {
 }
 
 /// What the real devices have answered.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct ProbeReport {
     /// The name of the machine that has asked them.
     pub from: String,
@@ -335,7 +338,7 @@ pub struct ProbeReport {
 }
 
 /// What a device has answered about one plug.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct ProbedPlug {
     /// The id of the device.
     pub device: String,
@@ -344,25 +347,26 @@ pub struct ProbedPlug {
     /// The plug, unless the device controls only one machine.
     pub plug: Option<String>,
     /// The names that the device has for that plug, or for its Redfish system.
+    #[serde(default)]
     pub labels: Vec<String>,
     /// `on`, `off`, `unknown-plug`, `failed` or `not-asked`.
-    pub state: &'static str,
+    pub state: String,
     /// The name of the cause of a failure, if exactly one was found.
-    pub cause: Option<&'static str>,
+    pub cause: Option<String>,
 }
 
 impl ProbedPlug {
     /// Returns the state with the plug and its label, such as `on, plug 3, labelled "cedar"`.
     #[must_use]
     pub fn summary(&self) -> String {
-        let mut parts = vec![self.state.to_owned()];
+        let mut parts = vec![self.state.clone()];
         parts.extend(self.plug.as_ref().map(|plug| format!("plug {plug}")));
         if !self.labels.is_empty() {
             parts.push(format!(
                 "labelled {}",
                 join_with_and(self.labels.iter().map(|it| format!("\"{it}\"")))
             ));
-        } else if ["on", "off"].contains(&self.state) {
+        } else if ["on", "off"].contains(&self.state.as_str()) {
             parts.push("no label".to_owned());
         }
         parts.join(", ")

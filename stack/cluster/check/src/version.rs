@@ -3,15 +3,15 @@
 use fencelab_fenced::PacemakerRelease;
 use fencelab_fenced::cib::{CibVersion, DevicePlacement, FencingCib, VersionSource};
 use fencelab_fenced::device::DelayBase;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The version of Pacemaker whose rules a check has applied.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct ReportedVersion {
     /// The version as exactly as it is known, such as `2.1` or `2.1.7`.
     pub version: String,
     /// `dc-version`, `crm_feature_set` or `assumed`.
-    pub source: &'static str,
+    pub source: String,
 }
 
 impl From<&CibVersion> for ReportedVersion {
@@ -21,7 +21,7 @@ impl From<&CibVersion> for ReportedVersion {
             VersionSource::FeatureSet => "crm_feature_set",
             VersionSource::OptionNames | VersionSource::Assumed => "assumed",
         };
-        Self { version: version.name.clone(), source }
+        Self { version: version.name.clone(), source: source.to_owned() }
     }
 }
 

@@ -148,7 +148,7 @@ pub fn read_wiring(
             .then(|| crate::gaps::examples(&input.gaps.unapplied)),
         lacks_node_attributes: input.gaps.lacks_node_attributes,
         utilization_without_capacities: input.gaps.utilization_without_capacities.clone(),
-        tool: input.tool.or(input.cib.as_ref().map(guess_tool)).unwrap_or_default(),
+        tool: input.likely_tool(),
         ..ClusterWiring::default()
     };
     let check = ConfigurationCheck::new(&input, find_agent, now)?;
@@ -165,6 +165,14 @@ pub fn read_wiring(
     }
     check.add_plan(&mut report);
     Ok((wiring, report))
+}
+
+impl CheckInput {
+    /// Returns the tool with which the cluster seems to be configured.
+    #[must_use]
+    pub fn likely_tool(&self) -> ClusterTool {
+        self.tool.or(self.cib.as_ref().map(guess_tool)).unwrap_or_default()
+    }
 }
 
 /// Returns the tool that has written a CIB, by the ids that each tool makes up and by the agents that only SUSE ships.

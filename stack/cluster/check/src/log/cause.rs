@@ -1,6 +1,6 @@
 //! The causes that lines of logs can prove: why a fencing began, and what went wrong in it.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::fencing::LogLine;
 use crate::{CheckFinding, FindingKind};
@@ -8,7 +8,7 @@ use crate::{CheckFinding, FindingKind};
 macro_rules! causes {
     ($($kind:ident $name:literal [$($finding:ident)*] $statement:literal $advice:literal,)*) => {
         /// The kinds of causes.
-        #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+        #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
         pub enum CauseKind {
             $(#[doc = $statement] #[serde(rename = $name)] $kind,)*
         }
@@ -272,12 +272,12 @@ causes! {
 }
 
 /// A cause that lines of the logs prove.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct LoggedCause {
     /// Its kind.
     pub kind: CauseKind,
     /// The causes for which the agent writes these same words, if there are several.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub candidates: Vec<CauseKind>,
     /// The devices that it is about.
     pub devices: Vec<String>,

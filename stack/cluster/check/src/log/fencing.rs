@@ -1,6 +1,6 @@
 //! The timeline of one fencing, as reports show it. Its JSON is part of the interface.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::cause::{CauseKind, LoggedCause};
 use super::header::is_same_node;
@@ -10,7 +10,7 @@ const ENDED_WITH_ITS_NODE: &str =
     "ended without a result, because the node that asked for it was fenced first";
 
 /// A fencing in the logs, with all its attempts. Without a target, it is a failure of a device outside any fencing.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct LoggedFencing {
     /// The node to be fenced.
     pub target: Option<String>,
@@ -25,7 +25,7 @@ pub struct LoggedFencing {
     /// Whether it did not succeed, but a later one did.
     pub recovered: bool,
     /// Whether it has no result because the node that asked for it was fenced first.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ended_with_its_node: bool,
     /// Why it began, if the lines prove that.
     pub trigger: Option<LoggedCause>,
@@ -38,7 +38,7 @@ pub struct LoggedFencing {
 }
 
 /// The end of a fencing.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FencingOutcome {
     /// Pacemaker reported success, or sbd reset the node.
@@ -54,7 +54,7 @@ pub enum FencingOutcome {
 }
 
 /// One step of a timeline.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct FencingStep {
     /// Its time, as the log has it.
     pub time: Option<String>,
@@ -73,7 +73,7 @@ pub struct FencingStep {
 }
 
 /// The part that a step has in a fencing.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StepKind {
     /// It led to the fencing.
@@ -87,7 +87,7 @@ pub enum StepKind {
 }
 
 /// A line of a log, with its secrets masked.
-#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct LogLine {
     /// The file or paste that has it.
     pub source: String,
@@ -230,7 +230,8 @@ fn fits(finding: &CheckFinding, cause: &LoggedCause, target: Option<&str>) -> bo
 }
 
 /// Something that the logs do not show. Reports print it as one text.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "String")]
 pub struct LogGap {
     /// What is missing.
     pub statement: String,
@@ -241,6 +242,12 @@ pub struct LogGap {
 impl LogGap {
     pub(super) fn new(statement: String, advice: impl Into<String>) -> Self {
         Self { statement, advice: Some(advice.into()) }
+    }
+}
+
+impl From<String> for LogGap {
+    fn from(statement: String) -> Self {
+        Self { statement, advice: None }
     }
 }
 

@@ -187,8 +187,9 @@ fn probe_service(host: &ScriptedHost) -> CheckReport {
     host.probe(&devices.each_ref().map(String::as_str), "")
 }
 
-fn causes(report: &CheckReport) -> Vec<&'static str> {
-    report.probe.as_ref().unwrap().plugs.iter().map(|plug| plug.cause.unwrap_or(plug.state)).collect()
+fn causes(report: &CheckReport) -> Vec<&str> {
+    let plugs = &report.probe.as_ref().unwrap().plugs;
+    plugs.iter().map(|plug| plug.cause.as_deref().unwrap_or(&plug.state)).collect()
 }
 
 fn fixes(report: &CheckReport) -> Vec<&str> {
