@@ -52,6 +52,12 @@ impl Placement {
         }
     }
 
+    pub(super) fn remove_instance(&mut self, resource: &str, node: &str) {
+        if let Some(instances) = self.instances.get_mut(resource) {
+            instances.retain(|(other, _)| other != node);
+        }
+    }
+
     /// Returns the machine on which a node runs, which is the node itself unless that is a guest.
     pub(super) fn host<'a>(&'a self, node: &'a str) -> &'a str {
         self.hosts.get(node).map_or(node, String::as_str)

@@ -36,6 +36,19 @@ pub(super) struct SettledCluster {
     pub(super) priority_delay: u64,
 }
 
+impl SettledCluster {
+    /// Counts an instance as stopped if each transition stops it again, and none starts it.
+    ///
+    /// A simulated stop has no effect if the status has that instance under several names.
+    fn drop_endless_stops(&mut self) {
+        for stop in self.actions.iter().filter(|action| action.operation == "stop") {
+            if !self.actions.contains(&PlannedAction { operation: "start".to_owned(), ..stop.clone() }) {
+                self.placement.remove_instance(&stop.resource, &stop.node);
+            }
+        }
+    }
+}
+
 pub(super) struct Simulator<'a> {
     machine: Cluster<'a>,
     pub(super) services: Vec<&'a Service>,
@@ -74,6 +87,7 @@ impl<'a> Simulator<'a> {
             let has_set = document::set_agent_attributes(&mut next.cib, &next.placement, &self.services);
             if !has_set && next.placement == cluster.placement {
                 // A simulation repeats some actions in each transition, such as those that follow an unfencing.
+                next.drop_endless_stops();
                 let actions = cluster.actions.difference(&next.actions).cloned().collect();
                 return Ok(SettledCluster {
                     actions,
@@ -147,4 +161,29 @@ fn read_actions(graph: &Element) -> BTreeSet<PlannedAction> {
         }));
     }
     actions
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_instance_that_each_transition_stops_does_not_run() {
+        let status = "<crm_mon><resources>
+            <resource id='fs' role='Started' active='true'><node name='a'/></resource>
+            <resource id='fs' role='Started' active='true'><node name='b'/></resource>
+            <resource id='fs' role='Started' active='true'><node name='c'/></resource>
+            </resources></crm_mon>";
+        let actions = [("stop", "b"), ("stop", "c"), ("start", "c")].map(|(operation, node)| PlannedAction {
+            resource: "fs".to_owned(),
+            operation: operation.to_owned(),
+            node: node.to_owned(),
+        });
+        let placement = Placement::read(&Element::parse(status).unwrap());
+        let mut cluster = SettledCluster { placement, actions: actions.into(), ..SettledCluster::default() };
+
+        cluster.drop_endless_stops();
+
+        assert_eq!(cluster.placement.places(&Service::single("fs")), ["a", "c"]);
+    }
 }
