@@ -9,11 +9,12 @@
 mod fitting;
 mod options;
 mod plugs;
+mod shared;
 mod stage;
 mod validation;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
@@ -24,6 +25,7 @@ pub use self::fitting::{FittedDevice, FittedOptions, harmless_options};
 use self::options::PassedOptions;
 pub use self::options::is_harmless_plug;
 use self::plugs::FittedPlugs;
+use self::shared::SharedWork;
 use self::stage::{CallResult, RehearsalStage};
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
@@ -151,14 +153,11 @@ pub fn rehearse_calls(
         }
     };
     let results = Mutex::new(vec![Err(RehearsalObstacle::Interrupted); calls.len()]);
-    // The calls of one device differ only in their plugs, so they share a validation.
-    let validations = BTreeMap::from_iter(calls.iter().map(|call| {
-        ((call.program.clone(), call.options.clone()), OnceLock::<Result<(), RehearsalObstacle>>::new())
-    }));
+    let shared = SharedWork::default();
     let work = |(at, call): (usize, &ClusterCall)| {
-        let result = RehearsalStage::new(&processes, call, stop).and_then(|mut stage| {
-            let shared = &validations[&(call.program.clone(), call.options.clone())];
-            shared.get_or_init(|| validation::validate(call, stage.metadata())).clone()?;
+        let result = RehearsalStage::new(&processes, &shared, call, stop).and_then(|mut stage| {
+            let device = (call.program.clone(), call.options.clone());
+            shared.validations.get(device, || validation::validate(call, stage.metadata()))?;
             let rehearsal = rehearse(&stage, call)?;
             confirm_without_supplied(&mut stage, call, &rehearsal)?;
             confirm_with_verification(&mut stage, call, &rehearsal)?;

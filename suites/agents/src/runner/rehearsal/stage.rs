@@ -9,6 +9,7 @@ use fencelab_devices::{DeviceSpec, Power, RequestOutcome};
 
 use super::options::{connection_options, is_given, is_supplied};
 use super::plugs::FittedPlugs;
+use super::shared::SharedWork;
 use super::{CallMistake, ClusterCall, RehearsalObstacle, WrongSetting};
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
@@ -81,6 +82,7 @@ pub(super) fn last_words(output: &str, exit: &AgentExit) -> String {
 /// The agent of one call, with all that is needed to run it.
 pub(super) struct RehearsalStage<'a> {
     processes: &'a ProcessEnvironment,
+    shared: &'a SharedWork,
     call: &'a ClusterCall,
     subject: Arc<AgentUnderTest>,
     stop: &'a StopHandle,
@@ -95,6 +97,7 @@ pub(super) struct RehearsalStage<'a> {
 impl<'a> RehearsalStage<'a> {
     pub(super) fn new(
         processes: &'a ProcessEnvironment,
+        shared: &'a SharedWork,
         call: &'a ClusterCall,
         stop: &'a StopHandle,
     ) -> Result<Self, RehearsalObstacle> {
@@ -103,18 +106,21 @@ impl<'a> RehearsalStage<'a> {
         agent_sandbox::check_support(&model.sandbox.clone().unwrap_or_default())
             .map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
         // This comes first, because it shows where the agent looks for its modules.
-        let subject = AgentUnderTest::load_sandboxed(Agent::External(call.program.clone()), &environment);
+        let subject = shared.agents.get(call.program.clone(), || {
+            let loaded = AgentUnderTest::load_sandboxed(Agent::External(call.program.clone()), &environment);
+            loaded.map(Arc::new).map_err(|error| RehearsalObstacle::Machine(error.to_string()))
+        });
         let missing = testability::missing_needs(&call.program, &environment);
         let is_confined = testability::is_confined(&call.program);
         // An import may be optional, which only a run shows. The libraries of a cloud never are.
         if is_confined && !missing.is_empty() {
             return Err(RehearsalObstacle::Machine(MissingNeed::describe(&missing)));
         }
-        let subject = subject.map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
         let stage = Self {
             processes,
+            shared,
             call,
-            subject: Arc::new(subject),
+            subject: subject?,
             stop,
             borrowed: RefCell::default(),
             supplied: RefCell::default(),
@@ -274,16 +280,25 @@ impl<'a> RehearsalStage<'a> {
         }
         let omitted = self.omitted.iter().cloned().map(CallDetail::Without);
         case.details = omitted.chain([CallDetail::Pacemaker(self.call.pacemaker)]).collect();
-        let executor = executors::for_agent(Some(self.processes), spec, Arc::clone(&self.subject), self.stop);
-        let played = executor.and_then(|executor| executor.play(&case, RequiredRuns::Once, false));
+        let played = if plugs.is_usual {
+            self.shared.usual_runs.get(case.clone(), || self.execute(spec, &case))
+        } else {
+            self.execute(spec, &case)
+        };
         match played {
-            Some(played) => {
-                self.note_borrowed_login(&played.run);
-                Ok(played.run)
+            Some(run) => {
+                self.note_borrowed_login(&run);
+                Ok(run)
             }
             None if self.stop.is_requested() => Err(RehearsalObstacle::Interrupted),
             None => Err(RehearsalObstacle::Machine("the emulated device could not be started".to_owned())),
         }
+    }
+
+    fn execute(&self, spec: Arc<DeviceSpec>, case: &Case) -> Option<AgentRun> {
+        let executor =
+            executors::for_agent(Some(self.processes), spec, Arc::clone(&self.subject), self.stop)?;
+        Some(executor.play(case, RequiredRuns::Once, false)?.run)
     }
 
     /// Returns the device with a sandbox, so that no packet can leave whatever the agent makes of its options.
