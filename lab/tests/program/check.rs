@@ -71,7 +71,7 @@ fn show_prints_all_that_the_check_has_printed() {
 
     let (report, next) = run.stdout().trim_end().rsplit_once('\n').unwrap();
     assert_eq!(shown.assert_success().stdout().trim_end(), report);
-    assert!(next.ends_with("fencelab check cib.xml log fix.sh --no-rehearsal"), "{next}");
+    assert!(next.ends_with("fencelab check cib.xml log --no-rehearsal"), "{next}");
 }
 
 #[test]

@@ -43,7 +43,8 @@ impl CheckResult<'_> {
                 without_stdin(files)
             );
         }
-        if report.plan.fixes.is_empty() || files.is_empty() || *probe {
+        // Old logs show their failure whatever the plan changes.
+        if report.plan.fixes.is_empty() || files.is_empty() || *probe || !report.fencings.is_empty() {
             return format!("To check again after a change: fencelab check{inputs}{options}");
         }
         format!(

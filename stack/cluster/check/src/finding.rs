@@ -100,7 +100,7 @@ kinds! {
     UnsafeSbd "unsafe-sbd" Error,
     /// sbd or Pacemaker does not start, or sbd resets healthy nodes.
     BrokenSbd "broken-sbd" Error,
-    /// A file system on DRBD lacks its order or its colocation.
+    /// A file system or volume group on DRBD lacks its order or its colocation.
     UnboundMount "unbound-mount" Error,
     /// In a rehearsal, an agent reported success and did not fence.
     RehearsalLied "rehearsal-lied" Error,

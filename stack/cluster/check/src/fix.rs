@@ -58,14 +58,16 @@ pub(crate) enum ConfigChange {
         index: u8,
         target: String,
     },
-    OrderAfterPromotion {
+    /// Starts a service after `action` has been done to another.
+    Order {
         service: String,
-        clone: String,
+        first: String,
+        action: &'static str,
     },
-    /// `role` is the word that the cluster's version has for the promoted role.
-    ColocateWithPromoted {
+    /// `role` is that of `with`, in the word that the cluster's version has for it.
+    Colocate {
         service: String,
-        clone: String,
+        with: String,
         role: &'static str,
     },
 }
@@ -105,8 +107,8 @@ impl ConfigChange {
             Self::EnableDevice { device } => (device.as_str(), "target-role"),
             Self::AllowDevice { device, node } => (device.as_str(), node.as_str()),
             Self::AddLevel { target, .. } | Self::DeleteLevel { target, .. } => (target.as_str(), "levels"),
-            Self::OrderAfterPromotion { service, .. } => (service.as_str(), "order"),
-            Self::ColocateWithPromoted { service, .. } => (service.as_str(), "colocation"),
+            Self::Order { service, .. } => (service.as_str(), "order"),
+            Self::Colocate { service, .. } => (service.as_str(), "colocation"),
         };
         vec![setting]
     }
@@ -159,11 +161,11 @@ impl ConfigChange {
             Self::DeleteLevel { index, target } => {
                 line(&format!("pcs stonith level delete {index} target"), [target])
             }
-            Self::OrderAfterPromotion { service, clone } => {
-                line("pcs constraint order promote", [clone, "then", "start", service])
+            Self::Order { service, first, action } => {
+                line("pcs constraint order", [*action, first, "then", "start", service])
             }
-            Self::ColocateWithPromoted { service, clone, role } => {
-                line("pcs constraint colocation add", [service, "with", role, clone])
+            Self::Colocate { service, with, role } => {
+                line("pcs constraint colocation add", [service, "with", role, with])
             }
         }
     }
@@ -215,16 +217,14 @@ impl ConfigChange {
                 let is_safe = !target.contains('"');
                 is_safe.then(|| line("cibadmin --delete --xpath", [format!("//fencing-level{tests}")]))
             }
-            Self::OrderAfterPromotion { service, clone } => {
-                let (first, then) = (format!("{clone}:promote"), format!("{service}:start"));
-                crm_line(
-                    "crm configure order",
-                    &[&format!("{service}-after-{clone}"), "Mandatory:", &first, &then],
-                )
+            Self::Order { service, first, action } => {
+                let id = format!("{service}-after-{first}");
+                let (first, then) = (format!("{first}:{action}"), format!("{service}:start"));
+                crm_line("crm configure order", &[&id, "Mandatory:", &first, &then])
             }
-            Self::ColocateWithPromoted { service, clone, role } => {
-                let id = format!("{service}-with-{clone}");
-                crm_line("crm configure colocation", &[&id, "inf:", service, &format!("{clone}:{role}")])
+            Self::Colocate { service, with, role } => {
+                let id = format!("{service}-with-{with}");
+                crm_line("crm configure colocation", &[&id, "inf:", service, &format!("{with}:{role}")])
             }
         }
         .map(|command| vec![command])

@@ -5,6 +5,7 @@ mod addresses;
 mod cluster_options;
 mod coverage;
 mod crossed;
+mod dependencies;
 mod drbd;
 mod known_bugs;
 mod names;

@@ -7,7 +7,8 @@ use fencelab_host::terminal::harmless;
 
 use crate::finding::join_with_and;
 use crate::{
-    CheckAnswer, CheckFinding, CheckReport, ClusterTool, FixCommands, NodeReport, Severity, TextLine, log,
+    CheckAnswer, CheckFinding, CheckReport, ClusterTool, FindingKind, FixCommands, NodeReport, Severity,
+    TextLine, log,
 };
 
 /// The number of fencings that a report without timelines lists.
@@ -165,8 +166,10 @@ impl<'a> ReportText<'a> {
             return Vec::new();
         }
 
+        let is_disabled = self.report.findings.iter().any(|it| it.kind == FindingKind::FencingDisabled);
+        let verb = if is_disabled { "will be fenced once fencing is enabled" } else { "is fenced" };
         let mut lines =
-            TextLine::heading("How each node is fenced, if the devices work as they are configured:");
+            TextLine::heading(format!("How each node {verb}, if the devices work as they are configured:"));
         if self.brevity == Brevity::Whole {
             lines.extend(nodes.iter().flat_map(node_lines));
             return lines;

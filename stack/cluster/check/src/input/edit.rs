@@ -47,15 +47,15 @@ fn apply(draft: &mut CibDraft, change: &ConfigChange) -> Option<()> {
             let levels = &mut draft.section_mut("fencing-topology").children;
             levels.retain(|level| !has_same_target(level, &target) || level.number::<u8>("index") != *index);
         }
-        ConfigChange::OrderAfterPromotion { service, clone } => {
-            let order = Element::new("rsc_order").with("id", format!("{service}-after-{clone}"));
-            let order = order.with("first", clone).with("first-action", "promote");
+        ConfigChange::Order { service, first, action } => {
+            let order = Element::new("rsc_order").with("id", format!("{service}-after-{first}"));
+            let order = order.with("first", first).with("first-action", action);
             draft.put("constraints", order.with("then", service).with("then-action", "start"));
         }
-        ConfigChange::ColocateWithPromoted { service, clone, role } => {
-            let colocation = Element::new("rsc_colocation").with("id", format!("{service}-with-{clone}"));
+        ConfigChange::Colocate { service, with, role } => {
+            let colocation = Element::new("rsc_colocation").with("id", format!("{service}-with-{with}"));
             let colocation = colocation.with("score", "INFINITY").with("rsc", service);
-            draft.put("constraints", colocation.with("with-rsc", clone).with("with-rsc-role", role));
+            draft.put("constraints", colocation.with("with-rsc", with).with("with-rsc-role", role));
         }
     }
     Some(())

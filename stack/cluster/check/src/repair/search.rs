@@ -45,6 +45,8 @@ struct Attempt {
     /// The findings that the copy has, apart from the accepted ones.
     findings: Vec<CheckFinding>,
     can_fence_all: bool,
+    /// The kinds that had a fix while that of another kind was applied.
+    postponed: BTreeSet<FindingKind>,
 }
 
 /// The search for the plan of one report.
@@ -76,7 +78,7 @@ impl Planner<'_> {
             return;
         }
 
-        let proved = search.run(&start);
+        let proved = search.best_plan(&start);
         write_plan(report, &start, proved);
     }
 }
@@ -93,8 +95,22 @@ impl<'a> Search<'a> {
         Self { planner, report, of_rules, observed, nodes }
     }
 
-    /// Returns the longest plan that it could prove.
-    fn run(&self, start: &Attempt) -> Attempt {
+    /// Returns the plan that leaves the fewest findings.
+    fn best_plan(&self, start: &Attempt) -> Attempt {
+        let plan = self.run(start, &[]);
+        // A fix can change the cluster so that another finding no longer has one. That finding must come first.
+        let mut overtaken = Vec::from_iter(plan.open().map(|finding| finding.kind));
+        overtaken.retain(|kind| plan.postponed.contains(kind));
+        if overtaken.is_empty() {
+            return plan;
+        }
+
+        let other = self.run(start, &overtaken);
+        if other.open().count() < plan.open().count() && !other.is_worse_than(&plan) { other } else { plan }
+    }
+
+    /// Returns the longest plan that it could prove. It fixes the `urgent` kinds as soon as it can.
+    fn run(&self, start: &Attempt, urgent: &[FindingKind]) -> Attempt {
         let (mut proved, mut current) = (start.clone(), start.clone());
         let mut refused = Vec::new();
         let mut may_batch = true;
@@ -102,7 +118,7 @@ impl<'a> Search<'a> {
         let mut unproved = None;
 
         for _ in 0..TRIALS_MAX {
-            let batch = self.next_fixes(&current, &refused, may_batch);
+            let batch = self.next_fixes(&current, &refused, may_batch, urgent);
             let failed = if batch.is_empty() {
                 let Some(first) = unproved.take() else { break };
                 current = proved.clone();
@@ -129,12 +145,18 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the next finding to fix, with the others of its kind whose fixes change something else.
-    fn next_fixes(&self, current: &Attempt, refused: &[CheckFinding], may_batch: bool) -> Vec<CheckFinding> {
+    fn next_fixes(
+        &self,
+        current: &Attempt,
+        refused: &[CheckFinding],
+        may_batch: bool,
+        urgent: &[FindingKind],
+    ) -> Vec<CheckFinding> {
         let mut ready = Vec::from_iter(current.open());
         ready
             .retain(|it| !refused.contains(it) && !current.applied.contains(it) && self.may_fix(current, it));
         // The fix of an observed finding cannot be worked out again after other changes, so it comes first.
-        ready.sort_by_key(|finding| same_as(finding, &self.observed).is_none());
+        ready.sort_by_key(|it| (same_as(it, &self.observed).is_none(), !urgent.contains(&it.kind)));
 
         let mut batch = Vec::new();
         let mut changed = BTreeSet::new();
@@ -198,7 +220,11 @@ impl<'a> Search<'a> {
         let answers = if asks_for_node { self.nodes.len().min(NODE_ANSWERS_MAX) } else { 1 };
         let attempts = (0..answers).filter_map(|first_node| self.check_copy(&steps, &applied, first_node));
         let cured = attempts.filter(|next| batch.iter().all(|it| same_as(it, &next.findings).is_none()));
-        cured.min_by_key(|next| (next.is_worse_than(current), next.open().count()))
+        let next = cured.min_by_key(|next| (next.is_worse_than(current), next.open().count()))?;
+
+        let waiting = current.open().filter(|it| it.kind != batch[0].kind && self.may_fix(current, it));
+        let postponed = waiting.map(|it| it.kind).chain(current.postponed.iter().copied()).collect();
+        Some(Attempt { postponed, ..next })
     }
 
     /// Applies steps to a copy of the configuration, and checks it.

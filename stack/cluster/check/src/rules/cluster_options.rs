@@ -28,8 +28,8 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     // Two nodes have no majority to lose, so the rules about their race and their loop cover them.
     if options.no_quorum_policy() == Ok("ignore") && context.setup.members().count() > 2 {
-        let reason = "no-quorum-policy is ignore, so an isolated node fences the healthy majority and takes over their resources.";
-        findings.push(unsafe_option(reason).fixed_by(set("no-quorum-policy", "stop")));
+        let reason = "no-quorum-policy is ignore, so an isolated node takes over the resources of the healthy majority, and fences that majority if it can.";
+        findings.push(obey_quorum(context, unsafe_option(reason)));
     }
     if options.flag("startup-fencing", true) == Ok(false) {
         let reason = "startup-fencing is false, so Pacemaker assumes that a node is down, without fencing it, if the node has not been seen since the cluster started. That node may still be running resources that Pacemaker then starts elsewhere.";
@@ -57,6 +57,18 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         findings.push(unsafe_option(reason).into_note());
     }
     findings
+}
+
+/// Gives a finding the fix `no-quorum-policy=stop`, unless the status shows that this would stop the services at once.
+pub(super) fn obey_quorum(context: &RuleContext<'_>, finding: CheckFinding) -> CheckFinding {
+    let has_status = !context.root.all("node_state").is_empty();
+    if has_status && context.root.attribute("have-quorum").is_some_and(|it| !fencelab_cib::is_true(it)) {
+        return finding.remedy(
+            "Bring back enough nodes for quorum, and only then set no-quorum-policy=stop. The CIB shows no quorum, so that setting would now stop all services.",
+        );
+    }
+    let stop = ConfigChange::Property { name: "no-quorum-policy", value: "stop".to_owned() };
+    finding.remedy("Set no-quorum-policy=stop.").fixed_by([stop])
 }
 
 /// Finds the options that seem to be about fencing, and that no known version of Pacemaker has.

@@ -1,4 +1,6 @@
 //! The rule that a file system on DRBD is mounted only where DRBD is promoted, and only after the promotion.
+//!
+//! With LVM in between, the volume group must follow the promotion, and the file system must follow the volume group.
 
 use std::collections::BTreeSet;
 
@@ -6,35 +8,47 @@ use fencelab_cib::Element;
 use fencelab_fenced::PacemakerRelease;
 
 use super::RuleContext;
+use super::dependencies::{Dependency, Member, colocations, dependents, orders, outermost, primitives};
 use crate::finding::{CheckFinding, FindingKind};
 use crate::fix::ConfigChange;
 
-/// Primitives that depend on other primitives.
-struct Dependency<'a> {
-    on: Vec<Member<'a>>,
-    dependents: Vec<Member<'a>>,
-}
-
-/// A primitive in a constraint.
-#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
-struct Member<'a> {
-    id: &'a str,
-    /// Whether the constraint is about its promotion, and not about its start.
-    is_promoted: bool,
-}
-
-/// A DRBD resource that Pacemaker promotes.
-struct Replica<'a> {
-    clone: &'a str,
+/// A resource that provides a block device: a promoted DRBD resource, or an active volume group.
+struct Provider<'a> {
+    /// The id by which a constraint names it.
+    holder: &'a str,
+    /// The name of the DRBD resource.
     name: Option<&'a str>,
-    promotion: Member<'a>,
-    /// What starts after the promotion.
+    member: Member<'a>,
+    /// What starts after it.
     ordered: BTreeSet<Member<'a>>,
-    /// What runs only on the promoted node.
+    /// What runs only on its node.
     colocated: BTreeSet<Member<'a>>,
 }
 
-/// Finds the file systems on DRBD that lack the order or the colocation.
+/// A file system, or the activation of a volume group.
+struct Consumer<'a> {
+    id: &'a str,
+    is_mount: bool,
+    storage: Storage<'a>,
+}
+
+#[derive(Eq, PartialEq)]
+enum Storage<'a> {
+    /// A DRBD device, with the name of its resource if the path has it.
+    Drbd(Option<&'a str>),
+    VolumeGroup(String),
+}
+
+/// The resources of a cluster that use or provide block devices.
+struct StorageStack<'a> {
+    context: &'a RuleContext<'a>,
+    orders: Vec<Dependency<'a>>,
+    colocations: Vec<Dependency<'a>>,
+    replicas: Vec<Provider<'a>>,
+    consumers: Vec<Consumer<'a>>,
+}
+
+/// Finds the file systems and volume groups on DRBD that lack the order or the colocation.
 pub(super) fn unbound_mounts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let root = context.root;
     // Without such a clone, DRBD promotes itself when it is mounted.
@@ -43,71 +57,181 @@ pub(super) fn unbound_mounts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
 
-    let (orders, colocations) = (orders(root), colocations(root));
-    let mut replicas = Vec::new();
+    let mut stack = StorageStack {
+        context,
+        orders: orders(root),
+        colocations: colocations(root),
+        replicas: Vec::new(),
+        consumers: root.all("primitive").into_iter().filter_map(Consumer::new).collect(),
+    };
     for (clone, drbd) in clones {
-        let promotion = Member { id: drbd.get("id"), is_promoted: true };
-        let (ordered, colocated) = (dependents(&orders, promotion), dependents(&colocations, promotion));
-        replicas.push(Replica { clone, name: option(drbd, "drbd_resource"), promotion, ordered, colocated });
+        let replica = stack.provider(clone, Member { id: drbd.get("id"), is_promoted: true });
+        stack.replicas.push(Provider { name: option(drbd, "drbd_resource"), ..replica });
     }
-
-    let mounts = root.all("primitive").into_iter().filter(|primitive| primitive.get("type") == "Filesystem");
-    mounts.filter_map(|mount| finding_for(context, mount, &replicas, &orders)).collect()
+    stack.consumers.iter().filter_map(|consumer| stack.finding_for(consumer)).collect()
 }
 
-fn finding_for(
-    context: &RuleContext<'_>,
-    mount: &Element,
-    replicas: &[Replica<'_>],
-    orders: &[Dependency<'_>],
-) -> Option<CheckFinding> {
-    let id = mount.get("id");
-    let started = Member { id, is_promoted: false };
-    let device = option(mount, "device")?.strip_prefix("/dev/drbd")?;
-
-    // Only DRBD's own files say which resource has a numbered device. The constraints may show what is meant.
-    let name = device.strip_prefix("/by-res/").and_then(|rest| rest.split('/').next());
-    let mut possible = Vec::from_iter(replicas.iter().filter(|it| name.is_none() || it.name == name));
-    let ties = |replica: &Replica<'_>| {
-        usize::from(replica.ordered.contains(&started)) + usize::from(replica.colocated.contains(&started))
-    };
-    let most_ties = possible.iter().map(|replica| ties(replica)).max().filter(|count| *count < 2)?;
-    possible.retain(|replica| ties(replica) == most_ties);
-
-    let replica = possible[0];
-    let (is_ordered, is_colocated) =
-        (replica.ordered.contains(&started), replica.colocated.contains(&started));
-    let (lack, effect) = match (is_ordered, is_colocated) {
-        (true, _) => ("is not colocated with the promoted role of", "on a node where DRBD is secondary"),
-        (_, true) => ("is not ordered after the promotion of", "before DRBD is primary"),
-        _ => ("has neither an order nor a colocation with the promoted role of", "where DRBD is not primary"),
-    };
-    let clones = Vec::from_iter(possible.iter().map(|replica| replica.clone)).join(" or ");
-    let reason = format!(
-        "{id} mounts a DRBD device, but {lack} {clones}. Pacemaker can try the mount {effect}, and it then fails."
-    );
-    let finding = CheckFinding::new(FindingKind::UnboundMount, reason);
-
-    let service = outermost(context.root, id).to_owned();
-    let mut members = primitives(context.root, &service, false).into_iter();
-    let is_reversed =
-        members.any(|member| dependents(orders, member).iter().any(|it| it.id == replica.promotion.id));
-    if possible.len() > 1 || is_reversed {
-        return Some(finding);
+impl<'a> Consumer<'a> {
+    fn new(primitive: &'a Element) -> Option<Self> {
+        let storage = match primitive.get("type") {
+            "Filesystem" => Storage::from_path(option(primitive, "device")?)?,
+            "LVM" => Storage::VolumeGroup(option(primitive, "volgrpname")?.to_owned()),
+            "LVM-activate" => Storage::VolumeGroup(option(primitive, "vgname")?.to_owned()),
+            _ => return None,
+        };
+        Some(Self { id: primitive.get("id"), is_mount: primitive.get("type") == "Filesystem", storage })
     }
 
-    let clone = replica.clone.to_owned();
-    let is_old = context.setup.cib.options.version.release < PacemakerRelease(2, 1, 0);
-    let has_old_schema =
-        pattern!(r"^pacemaker-(?:[012]\.|3\.[0-6]$)").is_match(context.root.get("validate-with"));
-    let role = if is_old || has_old_schema { "Master" } else { "Promoted" };
-    let order = ConfigChange::OrderAfterPromotion { service: service.clone(), clone: clone.clone() };
-    let colocation = ConfigChange::ColocateWithPromoted { service, clone, role };
-    Some(
-        finding.fixed_by(
-            (!is_ordered).then_some(order).into_iter().chain((!is_colocated).then_some(colocation)),
-        ),
-    )
+    fn start(&self) -> Member<'a> {
+        Member { id: self.id, is_promoted: false }
+    }
+}
+
+impl<'a> Storage<'a> {
+    fn from_path(path: &'a str) -> Option<Self> {
+        if let Some(rest) = pattern!(r"^/dev/drbd(?:[\d_]|/by-res/([^/]+)|/by-disk/)").captures(path) {
+            return Some(Self::Drbd(rest.get(1).map(|name| name.as_str())));
+        }
+        // The device mapper joins the names with a hyphen, and doubles the hyphens within them.
+        if let Some(name) = path.strip_prefix("/dev/mapper/") {
+            let group = pattern!(r"^((?:[^-]|--)+)-[^-]").captures(name)?;
+            return Some(Self::VolumeGroup(group[1].replace("--", "-")));
+        }
+        let group = pattern!(r"^/dev/([^/]+)/[^/]+$").captures(path)?;
+        Some(Self::VolumeGroup(group[1].to_owned()))
+    }
+}
+
+impl Provider<'_> {
+    /// Returns how many of the two constraints bind a consumer to it.
+    fn ties(&self, consumer: &Consumer<'_>) -> usize {
+        [&self.ordered, &self.colocated].iter().filter(|it| it.contains(&consumer.start())).count()
+    }
+}
+
+impl<'a> StorageStack<'a> {
+    fn provider(&self, holder: &'a str, member: Member<'a>) -> Provider<'a> {
+        let (ordered, colocated) = (dependents(&self.orders, member), dependents(&self.colocations, member));
+        Provider { holder, name: None, member, ordered, colocated }
+    }
+
+    fn finding_for(&self, consumer: &Consumer<'a>) -> Option<CheckFinding> {
+        let activations = self.consumers.iter().filter(|it| !it.is_mount && it.storage == consumer.storage);
+        let activations = Vec::from_iter(activations);
+        if !consumer.is_mount || activations.is_empty() {
+            return self.unbound_from_drbd(consumer);
+        }
+
+        let mut providers = Vec::new();
+        for activation in activations {
+            if self.possible_replicas(activation).iter().any(|replica| replica.ties(activation) > 0) {
+                providers
+                    .push(self.provider(outermost(self.context.root, activation.id), activation.start()));
+            }
+        }
+        let provider =
+            providers.iter().max_by_key(|it| it.ties(consumer)).filter(|it| it.ties(consumer) < 2)?;
+        let lack = match (provider.ties(consumer), provider.ordered.contains(&consumer.start())) {
+            (0, _) => "has neither an order nor a colocation with",
+            (_, true) => "is not colocated with",
+            (_, false) => "is not ordered after",
+        };
+        let reason = format!(
+            "{} mounts a logical volume, but {lack} {}, which activates it. Pacemaker can try the mount while the volume is missing, and it then fails.",
+            consumer.id, provider.member.id
+        );
+        let finding = CheckFinding::new(FindingKind::UnboundMount, reason)
+            .remedy("Start the file system after its volume group, and on the same node.");
+        Some(finding.fixed_by(self.bind(consumer, provider)))
+    }
+
+    /// Returns the DRBD resources that a consumer most likely uses. Only the files of DRBD and LVM say which resource
+    /// has a numbered device or a volume group, but the constraints may show what is meant.
+    fn possible_replicas(&self, consumer: &Consumer<'a>) -> Vec<&Provider<'a>> {
+        let mut possible = Vec::from_iter(self.replicas.iter().filter(|replica| match consumer.storage {
+            Storage::Drbd(name) => name.is_none() || replica.name == name,
+            Storage::VolumeGroup(_) => replica.ties(consumer) == 2 || self.may_hold_group(replica, consumer),
+        }));
+        let most_ties = possible.iter().map(|replica| replica.ties(consumer)).max();
+        possible.retain(|replica| Some(replica.ties(consumer)) == most_ties);
+        possible
+    }
+
+    /// Returns `false` if a DRBD resource lies on top of a volume group, or evidently holds something else.
+    fn may_hold_group(&self, replica: &Provider<'a>, group: &Consumer<'a>) -> bool {
+        let is_held = |other: &Consumer<'_>| match other.storage {
+            Storage::Drbd(Some(name)) => replica.name == Some(name),
+            Storage::Drbd(None) => self.replicas.iter().all(|it| it.ties(other) <= replica.ties(other)),
+            Storage::VolumeGroup(_) => {
+                other.storage != group.storage && replica.ties(other) > replica.ties(group)
+            }
+        };
+        !self.precedes(group.start(), replica) && !self.consumers.iter().any(is_held)
+    }
+
+    fn precedes(&self, member: Member<'a>, provider: &Provider<'a>) -> bool {
+        let held = primitives(self.context.root, provider.holder, false);
+        dependents(&self.orders, member).iter().any(|later| held.iter().any(|it| it.id == later.id))
+    }
+
+    fn unbound_from_drbd(&self, consumer: &Consumer<'a>) -> Option<CheckFinding> {
+        let possible = self.possible_replicas(consumer);
+        let replica = *possible.first().filter(|replica| replica.ties(consumer) < 2)?;
+        let (lack, effect) = match (replica.ties(consumer), replica.ordered.contains(&consumer.start())) {
+            (0, _) => (
+                "has neither an order nor a colocation with the promoted role of",
+                "where DRBD is not primary",
+            ),
+            (_, true) => ("is not colocated with the promoted role of", "on a node where DRBD is secondary"),
+            (_, false) => ("is not ordered after the promotion of", "before DRBD is primary"),
+        };
+        let (id, clones) = (consumer.id, Vec::from_iter(possible.iter().map(|it| it.holder)).join(" or "));
+        let changes = if possible.len() == 1 { self.bind(consumer, replica) } else { Vec::new() };
+
+        if matches!(consumer.storage, Storage::Drbd(_)) {
+            let reason = format!(
+                "{id} mounts a DRBD device, but {lack} {clones}. Pacemaker can try the mount {effect}, and it then fails."
+            );
+            return Some(CheckFinding::new(FindingKind::UnboundMount, reason).fixed_by(changes));
+        }
+
+        let reason = format!(
+            "{id} uses a volume group that may be on DRBD, but {lack} {clones}. If it is, Pacemaker can start {id} {effect}, and that fails."
+        );
+        let finding = CheckFinding::new(FindingKind::UnboundMount, reason).remedy(format!(
+            "If `pvs` shows the group on DRBD, order {id} after the promotion, and colocate it with the promoted role. Otherwise, pass --accept unbound-mount."
+        ));
+        // Without any constraint, it is only a guess that the two belong together.
+        Some(if replica.ties(consumer) == 0 { finding } else { finding.fixed_by(changes) })
+    }
+
+    /// Returns the constraints that a consumer lacks. There are none if they would contradict an order.
+    fn bind(&self, consumer: &Consumer<'a>, provider: &Provider<'a>) -> Vec<ConfigChange> {
+        let root = self.context.root;
+        let service = outermost(root, consumer.id);
+        let mut members = primitives(root, service, false).into_iter();
+        if service == provider.holder || members.any(|member| self.precedes(member, provider)) {
+            return Vec::new();
+        }
+
+        let is_old = self.context.setup.cib.options.version.release < PacemakerRelease(2, 1, 0);
+        let has_old_schema =
+            pattern!(r"^pacemaker-(?:[012]\.|3\.[0-6]$)").is_match(root.get("validate-with"));
+        let (action, role) = match provider.member.is_promoted {
+            false => ("start", "Started"),
+            true if is_old || has_old_schema => ("promote", "Master"),
+            true => ("promote", "Promoted"),
+        };
+        let (service, first) = (service.to_owned(), provider.holder.to_owned());
+        let mut changes = Vec::new();
+        if !provider.ordered.contains(&consumer.start()) {
+            changes.push(ConfigChange::Order { service: service.clone(), first: first.clone(), action });
+        }
+        if !provider.colocated.contains(&consumer.start()) {
+            changes.push(ConfigChange::Colocate { service, with: first, role });
+        }
+        changes
+    }
 }
 
 /// Returns the id of a promotable clone of DRBD, with its primitive.
@@ -125,107 +249,4 @@ fn option<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
 fn value<'a>(resource: &'a Element, kind: &'a str, name: &str) -> Option<&'a str> {
     let mut pairs = resource.named(kind).flat_map(|set| set.named("nvpair"));
     pairs.find(|pair| pair.get("name") == name).map(|pair| pair.get("value"))
-}
-
-/// Returns the id of the group or clone that holds a primitive, or else its own.
-fn outermost<'a>(root: &'a Element, id: &'a str) -> &'a str {
-    let mut resources = root.all("resources").into_iter().flat_map(|section| &section.children);
-    let holder = resources.find(|it| it.all("primitive").iter().any(|primitive| primitive.get("id") == id));
-    holder.map_or(id, |holder| holder.get("id"))
-}
-
-/// Returns the primitives that the id in a constraint stands for.
-fn primitives<'a>(root: &'a Element, id: &str, is_promoted: bool) -> Vec<Member<'a>> {
-    let tags = root.all("tag").into_iter().filter(|tag| tag.get("id") == id);
-    let ids = Vec::from_iter(tags.flat_map(|tag| tag.named("obj_ref")).map(|it| it.get("id")));
-    let is_meant =
-        |it: &&Element| it.get("id") == id || it.get("template") == id || ids.contains(&it.get("id"));
-
-    let resources = ["primitive", "group", "clone", "master"].into_iter().flat_map(|kind| root.all(kind));
-    let members = resources.filter(is_meant).flat_map(|resource| resource.all("primitive"));
-    members.map(|primitive| Member { id: primitive.get("id"), is_promoted }).collect()
-}
-
-fn is_promotion(word: &str) -> bool {
-    ["promote", "Promoted", "Master"].iter().any(|it| it.eq_ignore_ascii_case(word))
-}
-
-/// Returns the dependencies along a list, in which each part depends on the one before it.
-fn chain<'a>(parts: &[Vec<Member<'a>>]) -> Vec<Dependency<'a>> {
-    parts.windows(2).map(|pair| Dependency { on: pair[0].clone(), dependents: pair[1].clone() }).collect()
-}
-
-fn within_groups(root: &Element) -> Vec<Dependency<'_>> {
-    let mut found = Vec::new();
-    for group in root.all("group") {
-        let members =
-            group.named("primitive").map(|it| vec![Member { id: it.get("id"), is_promoted: false }]);
-        found.extend(chain(&Vec::from_iter(members)));
-    }
-    found
-}
-
-/// Returns the sets of a constraint as a list of parts. Each member of a sequential set is a part of its own.
-fn set_parts<'a>(root: &'a Element, constraint: &Element, state: &str) -> Vec<Vec<Member<'a>>> {
-    let mut parts = Vec::new();
-    for set in constraint.named("resource_set") {
-        let members =
-            set.named("resource_ref").map(|it| primitives(root, it.get("id"), is_promotion(set.get(state))));
-        if set.attribute("sequential").is_none_or(fencelab_cib::is_true) {
-            parts.extend(members);
-        } else {
-            parts.push(members.flatten().collect());
-        }
-    }
-    parts
-}
-
-fn orders(root: &Element) -> Vec<Dependency<'_>> {
-    let mut found = within_groups(root);
-    for order in root.all("rsc_order").into_iter().filter(|order| order.get("kind") != "Serialize") {
-        found.extend(chain(&set_parts(root, order, "action")));
-
-        let first_action = order.attribute("first-action").unwrap_or("start");
-        let then_action = order.attribute("then-action").unwrap_or(first_action);
-        let is_upward = [first_action, then_action].iter().all(|it| ["start", "promote"].contains(it));
-        if let Some((first, then)) =
-            order.attribute("first").zip(order.attribute("then")).filter(|_| is_upward)
-        {
-            let on = primitives(root, first, is_promotion(first_action));
-            found.push(Dependency { on, dependents: primitives(root, then, is_promotion(then_action)) });
-        }
-    }
-    found
-}
-
-/// Returns the mandatory colocations in both directions, because either keeps two resources on one node.
-fn colocations(root: &Element) -> Vec<Dependency<'_>> {
-    let mut found = within_groups(root);
-    for colocation in root.all("rsc_colocation") {
-        if !pattern!(r"(?i)^\+?(?:inf|infinity|\d{7,})$").is_match(colocation.get("score")) {
-            continue;
-        }
-        found.extend(chain(&set_parts(root, colocation, "role")));
-        if let Some((service, with)) = colocation.attribute("rsc").zip(colocation.attribute("with-rsc")) {
-            let on = primitives(root, with, is_promotion(colocation.get("with-rsc-role")));
-            found.push(Dependency {
-                on,
-                dependents: primitives(root, service, is_promotion(colocation.get("rsc-role"))),
-            });
-        }
-    }
-    let reversed = found.iter().map(|it| Dependency { on: it.dependents.clone(), dependents: it.on.clone() });
-    found.extend(Vec::from_iter(reversed));
-    found
-}
-
-/// Returns all that depends on a primitive, also through others.
-fn dependents<'a>(dependencies: &[Dependency<'a>], first: Member<'a>) -> BTreeSet<Member<'a>> {
-    let mut found = BTreeSet::new();
-    let mut pending = vec![first];
-    while let Some(member) = pending.pop() {
-        let direct = dependencies.iter().filter(|it| it.on.contains(&member)).flat_map(|it| &it.dependents);
-        pending.extend(direct.filter(|dependent| found.insert(**dependent)));
-    }
-    found
 }

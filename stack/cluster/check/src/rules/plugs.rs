@@ -298,3 +298,39 @@ pub(super) fn repeated_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let used = context.plans.iter().flat_map(|plan| plan.used().map(move |candidate| (plan, candidate)));
     used.filter_map(|(plan, candidate)| finding_for_candidate(plan, candidate)).collect()
 }
+
+/// Finds the devices whose fixed plug overrides the map's entry for a node that does not use them yet.
+///
+/// For a node that does use such a device, [`shared_plugs`] has the finding.
+pub(super) fn overridden_maps(context: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for plan in context.plans {
+        for device in
+            plan.used().filter(|device| device.reach == DeviceReach::Fixed && device.plugin.is_none())
+        {
+            let Some((option, plug)) = device.plug_option().zip(device.plug) else { continue };
+            let id = device.id();
+            let mut others = context.plans.iter().filter(|other| other.name != plan.name);
+            if map_entries(device, plan.name) != [plug] || others.clone().any(|other| other.is_used(id)) {
+                continue;
+            }
+            let is_overridden =
+                |other: &&NodePlan<'_>| map_entries(device, other.name).iter().any(|it| *it != plug);
+            let Some(other) = others.find(is_overridden) else { continue };
+
+            let reason = format!(
+                "The option {option} of {id} overrides its host map. If {id} is ever used for {}, it switches plug {plug}, which is that of {}.",
+                other.name, plan.name
+            );
+            let finding = CheckFinding::new(FindingKind::InvalidOption, reason).devices([id]);
+            findings.push(finding.fixed_by([ConfigChange::option(id, option, "")]));
+        }
+    }
+    findings
+}
+
+/// Returns the plugs that the host map of a device has for a node, even if the device does not use them.
+fn map_entries<'a>(candidate: &DeviceCandidate<'a>, node: &str) -> Vec<&'a str> {
+    let entries = candidate.device.host_map.iter().flat_map(|map| map.entries());
+    entries.filter(|(name, _)| name.eq_ignore_ascii_case(node)).map(|(_, plug)| plug.as_str()).collect()
+}

@@ -7,6 +7,7 @@ use fencelab_fenced::cib::VersionSource;
 use fencelab_quorum::cluster::QuorumCluster;
 use fencelab_quorum::rules::QuorumRules;
 
+use super::cluster_options::obey_quorum;
 use super::names::map_entry;
 use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
@@ -26,6 +27,9 @@ const SLOW_AGENTS: [&str; 2] = ["fence_ilo3", "fence_ilo4"];
 const ADVISED_DELAY: u64 = 15;
 /// The delay that is advised beside a longer `priority-fencing-delay`, which must still decide.
 const ADVISED_SHORT_DELAY: u64 = 5;
+
+/// The first release that has `pcmk_delay_base`.
+const DELAY_BASE: PacemakerRelease = PacemakerRelease(1, 1, 18);
 
 const LOOP: &str = "While the network stays split, the two nodes reboot each other in turn.";
 
@@ -74,6 +78,11 @@ pub(crate) fn wired_race(context: &RuleContext<'_>) -> Option<WiredRace> {
 
 fn member_plans<'a>(context: &RuleContext<'a>) -> Vec<&'a NodePlan<'a>> {
     context.plans.iter().filter(|plan| context.setup.members().any(|member| member == plan.name)).collect()
+}
+
+/// Returns the words that keep a sentence about fencing true while fencing is switched off.
+fn condition_of_fencing(context: &RuleContext<'_>) -> &'static str {
+    if context.setup.cib.options.is_fencing_enabled() == Ok(false) { " once fencing is enabled" } else { "" }
 }
 
 fn ignores_quorum(context: &RuleContext<'_>) -> bool {
@@ -158,8 +167,10 @@ pub(super) fn fence_loop(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 
     let mut findings = Vec::new();
     if has_quorum_at_boot {
-        let reason =
-            format!("With wait_for_all: 0, a node that boots alone has quorum and fences the other. {LOOP}");
+        let reason = format!(
+            "With wait_for_all: 0, a node that boots alone has quorum and fences the other{}. {LOOP}",
+            condition_of_fencing(context)
+        );
         let remedy = "Remove wait_for_all: 0 from corosync.conf, or do not start the cluster at boot.";
         findings.push(CheckFinding::new(FindingKind::FenceLoop, reason).remedy(remedy));
     }
@@ -172,28 +183,45 @@ pub(super) fn fence_loop(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 /// Returns the finding for two nodes that fence without quorum, which `wait_for_all` therefore cannot stop.
 fn loop_without_quorum(context: &RuleContext<'_>) -> CheckFinding {
     let reason = format!(
-        "With no-quorum-policy=ignore, a node that boots alone fences the other without quorum. {LOOP}"
+        "With no-quorum-policy=ignore, a node that boots alone fences the other without quorum{}. {LOOP}",
+        condition_of_fencing(context)
     );
     let finding = CheckFinding::new(FindingKind::FenceLoop, reason);
-    let stop = ConfigChange::Property { name: "no-quorum-policy", value: "stop".to_owned() };
+    if !has_votequorum(context) {
+        return finding.remedy(
+            "Keep that policy, because this old cluster stack may ignore two_node. Do not start the cluster at boot, or set stonith-action=off.",
+        );
+    }
     match context.quorum.map(quorate_halves) {
         // With the command alone, the survivor of a failure would no longer fence.
         Some(0) => finding
             .remedy("Set two_node: 1 in corosync.conf, or add a quorum device. Then set no-quorum-policy=stop."),
-        Some(_) => finding.remedy("Set no-quorum-policy=stop.").fixed_by([stop]),
+        Some(_) => obey_quorum(context, finding),
         None => finding.remedy(
             "Make sure that corosync.conf has two_node: 1 or a quorum device, and only then set no-quorum-policy=stop.",
         ),
     }
 }
 
-/// Returns whether each node can fence the other, and nothing keeps their power commands apart.
+/// Returns whether Pacemaker gets its quorum from corosync 2 or later, and not from Heartbeat, CMAN or its own plugin.
+fn has_votequorum(context: &RuleContext<'_>) -> bool {
+    let options = &context.setup.cib.options;
+    let stack = options.values.get("cluster-infrastructure").ok().flatten();
+    stack.is_none_or(|stack| stack == "corosync") && !is_before(context, PacemakerRelease(1, 1, 7))
+}
+
+fn is_before(context: &RuleContext<'_>, release: PacemakerRelease) -> bool {
+    let version = &context.setup.cib.options.version;
+    version.source == VersionSource::DcVersion && version.release < release
+}
+
 fn needed_head_start(first: &NodePlan<'_>, second: &NodePlan<'_>) -> u64 {
     let mut devices = first.first_choice().chain(second.first_choice());
     let is_slow = devices.any(|candidate| SLOW_AGENTS.contains(&candidate.device.agent.as_str()));
     if is_slow { SLOW_HEAD_START_MIN } else { HEAD_START_MIN }
 }
 
+/// Returns whether each node can fence the other, and nothing keeps their power commands apart.
 fn is_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_>) -> bool {
     let (Some(first_time), Some(second_time)) = (command_time(context, first), command_time(context, second))
     else {
@@ -218,11 +246,12 @@ fn is_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_
 /// then wins.
 fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_>) -> CheckFinding {
     let proviso = match context.quorum {
-        None if !ignores_quorum(context) && context.quorum_error.is_none() => {
+        None if !ignores_quorum(context) && context.quorum_error.is_none() && has_votequorum(context) => {
             " A quorum device or a tie breaker prevents this; pass --corosync to check for one."
         }
         _ => "",
     };
+    let condition = condition_of_fencing(context);
     let ignored = if context.setup.ignored_delay_maps.is_empty() {
         ""
     } else {
@@ -236,7 +265,7 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
         None => "",
     };
     let reason = format!(
-        "If {} and {} lose contact, each fences the other at the same time, and both may go down.{ignored}{priority} A delay on the devices that fence {0} lets {0} win.{proviso}",
+        "If {} and {} lose contact{condition}, each fences the other at the same time, and both may go down.{ignored}{priority} A delay on the devices that fence {0} lets {0} win.{proviso}",
         first.name, second.name
     );
     let leading = first.routes.iter().filter_map(|ids| first.candidate(ids.first()?));
@@ -256,6 +285,9 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
             let removals = random.map(|it| ConfigChange::option(it.id(), "pcmk_delay_max", ""));
             finding.fixed_by(changes.into_iter().chain(removals))
         }
+        None if is_before(context, DELAY_BASE) && !leading.iter().all(|it| it.options.takes("delay")) => finding.remedy(
+            "Add a third node, or upgrade Pacemaker, because neither this version nor the agent has an option for a fixed delay.",
+        ),
         None => finding.remedy(format!(
             "With this version of Pacemaker, use a separate device for each node, and delay only the device that fences {} by {ADVISED_DELAY} s.",
             first.name
@@ -275,14 +307,12 @@ fn head_start(
     let id = candidate.id();
     let is_shared = second.used().any(|other| other.id() == id);
     let version = &context.setup.cib.options.version;
-    let lacks_delay_base =
-        version.source == VersionSource::DcVersion && version.release < PacemakerRelease(1, 1, 18);
     // Before 2.1.2, one device cannot have a delay for each node.
     if is_shared && !knows_delay_maps(version) {
         return None;
     }
     // The agents of ClusterLabs have a delay of their own, and the plugins of cluster-glue have none.
-    if lacks_delay_base {
+    if is_before(context, DELAY_BASE) {
         return candidate.options.takes("delay").then(|| ConfigChange::option(id, "delay", ADVISED_DELAY));
     }
 

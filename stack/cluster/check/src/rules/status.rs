@@ -16,6 +16,7 @@ const NOT_CONFIGURED: i32 = 6;
 const NOT_RUNNING: i32 = 7;
 // Pacemaker's execution statuses, in `op-status`.
 const STATUS_TIMEOUT: i32 = 2;
+const STATUS_ERROR: i32 = 4;
 const STATUS_NOT_INSTALLED: i32 = 7;
 /// The values of `op-status` for an operation that has no result: it is pending, or was cancelled.
 const WITHOUT_RESULT: [i32; 2] = [-1, 1];
@@ -26,7 +27,8 @@ fn has_worked(operation: &Element) -> Option<bool> {
     let is_probe = operation.get("operation") == "monitor" && operation.number::<u64>("interval") == 0;
     let is_test = ["start", "monitor", UNNAMED_ACTION].contains(&operation.get("operation"));
     // A probe asks only whether Pacemaker has started the resource.
-    let is_answered_probe = is_probe && status == 0 && [0, NOT_RUNNING].contains(&code);
+    // Old versions recorded "not running" with the status of an error.
+    let is_answered_probe = is_probe && matches!((status, code), (0, 0) | (0 | STATUS_ERROR, NOT_RUNNING));
     (is_test && !is_answered_probe && !WITHOUT_RESULT.contains(&status)).then_some(code == 0 && status == 0)
 }
 
@@ -73,7 +75,9 @@ pub(super) fn failed_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             failures.entry((id, has_recovered, describe(failure, resource))).or_default().push(name);
         }
     }
-    let finding = |((id, has_recovered, what), nodes): ((&str, bool, String), Vec<&str>)| {
+    let finding = |((id, has_recovered, what), mut nodes): ((&str, bool, String), Vec<&str>)| {
+        // A node may have several instances of a clone in its history.
+        nodes.dedup();
         let effect = if has_recovered {
             "The device has worked on that node since."
         } else {

@@ -46,6 +46,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     plugs::split_feeds,
     plugs::cycled_feeds,
     plugs::repeated_nodes,
+    plugs::overridden_maps,
     redundancy::single_failures,
     redundancy::shared_power,
     quorum::lost_quorum,

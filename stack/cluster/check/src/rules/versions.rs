@@ -42,7 +42,12 @@ pub(super) fn renamed_options(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             let restates_default = new == "fencing-enabled"
                 && old_value.is_none()
                 && pattern!("(?i)^(?:true|yes|y|on|1)$").is_match(new_value);
-            Some(if restates_default { finding.into_note() } else { finding })
+            Some(match new {
+                _ if restates_default => finding.into_note(),
+                // Under its old name, the value might switch fencing off.
+                "fencing-enabled" => finding.remedy(format!("Remove {new}, and keep fencing enabled.")),
+                _ => finding,
+            })
         }
     };
     RenamedOption::ALL.into_iter().filter_map(finding_for_option).collect()

@@ -35,12 +35,7 @@ fn one_plan_repairs_each_planted_mistake() {
 #[test]
 fn one_plan_repairs_pairs_of_mistakes() {
     let failures = Vec::from_iter(seeded_pairs(20).iter().filter_map(|edits| failure_of_plan(edits)));
-
-    // In two pairs, a new level for n2 might lack one of its feeds. The plan leaves that level to the administrator.
-    let announced = failures
-        .iter()
-        .filter(|it| it.contains("Decide or supply first:") && it.ends_with("leaves single-failure"));
-    assert_eq!((failures.len(), announced.count()), (2, 2), "{}", failures.join("\n\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
 #[test]
@@ -181,6 +176,43 @@ fn a_file_system_on_drbd_needs_an_order_and_a_colocation() {
     }
 }
 
+#[test]
+fn a_volume_group_on_drbd_needs_them_too_and_so_does_its_file_system() {
+    const ORDER: &str = "pcs constraint order promote data-clone then start vg";
+    const COLOCATION: &str = "pcs constraint colocation add vg with Promoted data-clone";
+    const FS_ORDER: &str = "pcs constraint order start vg then start fs";
+    const FS_COLOCATION: &str = "pcs constraint colocation add fs with Started vg";
+    const OTHER_MOUNT: &str = "pcs resource create other Filesystem device=/dev/drbd0 directory=/o fstype=xfs
+        pcs constraint order promote data-clone then start other
+        pcs constraint colocation add other with Promoted data-clone";
+    for (group, device) in
+        [("LVM-activate vgname=my-vg", "/dev/my-vg/lv"), ("LVM volgrpname=my-vg", "/dev/mapper/my--vg-lv")]
+    {
+        let cluster = format!(
+            "{PAIR}{PDU} 'pcmk_host_map=alder:1;birch:2' pcmk_delay_max=9
+            pcs resource create data ocf:linbit:drbd drbd_resource=r0 promotable
+            pcs resource create vg {group}
+            pcs resource create fs Filesystem device={device} directory=/srv fstype=xfs\n"
+        );
+        for (constraints, expected, passes) in [
+            (&[ORDER, COLOCATION, FS_ORDER, FS_COLOCATION][..], &[][..], true),
+            (&[COLOCATION, FS_ORDER, FS_COLOCATION], &[ORDER], false),
+            (&[ORDER, FS_ORDER, FS_COLOCATION], &[COLOCATION], false),
+            (&[ORDER, COLOCATION], &[FS_ORDER, FS_COLOCATION], false),
+            // Nothing shows that the group is on DRBD, so the administrator decides.
+            (&[FS_ORDER, FS_COLOCATION], &[], false),
+            // DRBD holds something else, or it lies on the group.
+            (&[OTHER_MOUNT, COLOCATION], &[], true),
+            (&["pcs constraint order vg then data-clone"], &[], true),
+        ] {
+            let report = check_text(&format!("{cluster}{}\n", constraints.join("\n")));
+
+            assert_eq!(report.plan.commands.pcs, expected, "{constraints:?}\n{report}");
+            assert_eq!(report.verdict == CheckVerdict::Passed, passes, "{constraints:?}\n{report}");
+        }
+    }
+}
+
 /// Returns a cluster of nodes with one PDU and without levels.
 fn with_one_pdu(count: usize) -> Element {
     let nodes = String::from_iter((1..=count).map(|id| format!("<node id='{id}' uname='n{id}'/>")));
@@ -254,4 +286,59 @@ fn two_nodes_stop_ignoring_quorum_only_if_one_is_known_to_keep_it() {
     let report = run_check(edit_example(ignore), None);
 
     assert_eq!((kinds(&report).as_str(), report.plan.commands.pcs.len()), ("fence-loop", 0), "{report}");
+}
+
+#[test]
+fn quorum_is_not_enforced_while_the_cluster_lacks_it() {
+    let ignore = "cib-bootstrap-options + <nvpair id='q' name='no-quorum-policy' value='ignore'/>";
+    let state = "status + <node_state id='1' uname='n1' in_ccm='true' crmd='online'/>";
+    for (quorum, expected) in [("1", &["pcs property set no-quorum-policy=stop"][..]), ("0", &[])] {
+        let edits = format!("{} | {ignore} | {state} | cib have-quorum={quorum}", crate::THIRD_NODE);
+
+        let report = run_check(edit_example(&edits), None);
+
+        assert_eq!(report.plan.commands.pcs, expected, "{report}");
+    }
+}
+
+#[test]
+fn an_old_stack_gets_no_advice_that_it_cannot_follow() {
+    for old in ["dc-version=1.1.6", "dc-version=1.1.12 cluster-infrastructure=openais"] {
+        let report = check_text(&format!(
+            "node alder\nnode birch\nprimitive vm stonith:external/libvirt params hostlist=alder,birch hypervisor_uri=x
+            property cib-bootstrap-options: no-quorum-policy=ignore {old}\n"
+        ));
+
+        let decisions = report.plan.decisions.join("\n");
+        assert!(
+            decisions.contains("Keep that policy") && decisions.contains("upgrade Pacemaker"),
+            "{report}"
+        );
+        assert!(!report.to_string().contains("no-quorum-policy=stop"), "{report}");
+    }
+}
+
+#[test]
+fn a_probe_that_an_old_version_recorded_as_an_error_is_no_failure() {
+    for (code, expected) in [(7, ""), (1, "failed-device")] {
+        let edits = format!(
+            "status + <node_state id='2' uname='n2'><lrm><lrm_resources><lrm_resource id='bmc1'>\
+             <lrm_rsc_op id='p' operation='monitor' interval='0' call-id='2' rc-code='{code}' op-status='4'/>\
+             </lrm_resource></lrm_resources></lrm></node_state>"
+        );
+
+        assert_eq!(kinds(&run_check(edit_example(&edits), None)), expected);
+    }
+}
+
+#[test]
+fn a_fixed_plug_is_removed_before_another_node_gets_the_device() {
+    let report =
+        run_check(edit_example("pdu-a-options + <nvpair id='p' name='port' value='1'/> | n2-2 -"), None);
+
+    assert_eq!(
+        report.plan.commands.pcs,
+        ["pcs stonith update pdu-a port=", "pcs stonith level add 2 n2 pdu-a pdu-b"],
+        "{report}"
+    );
 }
