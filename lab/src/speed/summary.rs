@@ -44,7 +44,10 @@ fn unmeasured_rows(timings: &TimingFile) -> Option<(Answer, String)> {
 fn conclude(timings: &TimingFile, was_stopped: bool, failures: Option<(Answer, String)>) -> Conclusion {
     let mut parts =
         Vec::from_iter([comparison(timings), least_room(timings), open_room(timings)].into_iter().flatten());
-    if parts.is_empty() || !timings.rows.iter().any(|row| row.series.is_complete()) {
+    // A failure of the agent already says why nothing was measured.
+    let has_failed = parts.iter().chain(&failures).any(|(answer, _)| *answer == Answer::Failed);
+    let has_times = timings.rows.iter().any(|row| row.series.is_complete());
+    if has_times && parts.is_empty() || !has_times && !has_failed {
         parts.push(longest_time(timings));
     }
     parts.extend(failures);
@@ -57,9 +60,12 @@ fn conclude(timings: &TimingFile, was_stopped: bool, failures: Option<(Answer, S
     Conclusion::new(answer, headline).with_notes(parts.into_iter().map(|(_, text)| text))
 }
 
-/// Returns whether an action could not be measured, as when its agent has failed.
-pub(crate) fn has_failed_row(timings: &TimingFile) -> bool {
-    timings.rows.iter().any(|row| !row.series.is_complete())
+/// Returns whether an agent has never reported success, so that it may lack a service which its sandbox blocks.
+pub(crate) fn has_agent_that_always_fails(timings: &TimingFile) -> bool {
+    let all = || timings.rows.iter().map(|row| &row.series);
+    let has_succeeded =
+        |agent: &str| all().any(|it| it.agent == agent && (!it.laps.is_empty() || it.was_never_off));
+    all().any(|series| !has_succeeded(&series.agent))
 }
 
 fn longest_time(timings: &TimingFile) -> (Answer, String) {
@@ -277,6 +283,20 @@ mod tests {
             [row(true), row(false), unmeasured].map(answer),
             [Answer::Passed, Answer::Failed, Answer::Undecided]
         );
+    }
+
+    #[test]
+    fn a_false_success_gets_neither_advice_about_the_sandbox_nor_a_second_verdict() {
+        let series =
+            RunSeries { failure: Some("never off".to_owned()), was_never_off: true, ..RunSeries::default() };
+        let mut timings = TimingFile::new(vec![BenchRow { series, ..BenchRow::default() }]);
+
+        let conclusion = bench_conclusion(&timings, false);
+        assert_eq!((conclusion.answer, conclusion.notes), (Answer::Failed, Vec::new()));
+        assert!(!has_agent_that_always_fails(&timings));
+
+        timings.rows[0].series.was_never_off = false;
+        assert!(has_agent_that_always_fails(&timings));
     }
 
     #[test]

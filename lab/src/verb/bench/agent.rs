@@ -125,7 +125,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
 
     crate::network::print_blocked();
     let result = AgentTimings { timings, was_stopped: plan.stop.is_requested() };
-    if !result.was_stopped && summary::has_failed_row(&result.timings) {
+    if !result.was_stopped && summary::has_agent_that_always_fails(&result.timings) {
         crate::network::print_advice();
     }
     let history = args.speed.write_history(&result.timings);
