@@ -240,7 +240,13 @@ fn with_recorded_plugs(
 fn compare(spec: &Arc<DeviceSpec>, recording: &DeviceRecording) -> Result<Comparison, LearnError> {
     let spec = &without_answer_times(spec);
     let compared = match recording {
-        DeviceRecording::Crawl { resources, .. } => crawl::compare(spec, resources),
+        DeviceRecording::Crawl { resources, .. } => {
+            let mut compared = crawl::compare(spec, resources);
+            if let Some(comparison) = &mut compared {
+                comparison.has_command = comparison.switching > 0;
+            }
+            compared
+        }
         DeviceRecording::Transcript(named) => {
             // A draft was learnt without the invented times, which would now make it seem too fast.
             let cleaned = without_invented(std::slice::from_ref(&**named));

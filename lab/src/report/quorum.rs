@@ -29,8 +29,16 @@ const GREY: &str = "#5d6b7c";
 pub(crate) struct QuorumResult<'a> {
     pub(crate) rules: &'a QuorumRules,
     pub(crate) stages: &'a [QuorumStage<'a>],
-    /// Whether a signal has ended the search for further steps.
-    pub(crate) is_interrupted: bool,
+    pub(crate) search: QuorumSearch,
+}
+
+/// How the search for further steps has gone.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum QuorumSearch {
+    NotAsked,
+    Interrupted,
+    /// It has had this many random sequences to try.
+    Finished(u64),
 }
 
 /// The body of the JSON report.
@@ -47,14 +55,29 @@ impl VerbResult for QuorumResult<'_> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let (answer, sentence) = match self.stages.iter().find(|stage| stage.has_split_brain()) {
-            Some(stage) => {
-                (Answer::Failed, format!("Two partitions can be quorate after the step `{}`.", stage.step))
+        if let Some(stage) = self.stages.iter().find(|stage| stage.has_split_brain()) {
+            let sentence = format!("Two partitions can be quorate after the step `{}`.", stage.step);
+            return Conclusion::labelled(Answer::Failed, &sentence);
+        }
+        match self.search {
+            QuorumSearch::Interrupted => {
+                Conclusion::labelled(Answer::Undecided, "The search was interrupted.")
             }
-            None if self.is_interrupted => (Answer::Undecided, "The search was interrupted.".to_owned()),
-            None => (Answer::Passed, "None of these steps leaves two partitions quorate.".to_owned()),
-        };
-        Conclusion::labelled(answer, &sentence)
+            QuorumSearch::Finished(count) => {
+                let sentence = format!("None of {count} random sequences leaves two partitions quorate.");
+                Conclusion::labelled(Answer::Passed, &sentence)
+            }
+            // The first stage is the start.
+            QuorumSearch::NotAsked if self.stages.len() == 1 => {
+                Conclusion::labelled(Answer::Undecided, "No step was given, so no split was tried.")
+                    .with_next(Some(
+                        "To look for a split brain, add --search or steps such as --split".to_owned(),
+                    ))
+            }
+            QuorumSearch::NotAsked => {
+                Conclusion::labelled(Answer::Passed, "None of these steps leaves two partitions quorate.")
+            }
+        }
     }
 
     fn details(&self, _: TermPainter) -> String {

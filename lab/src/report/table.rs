@@ -154,12 +154,17 @@ pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
     let tally = if outcome.is_comparison() { String::new() } else { outcome.tally().1 + ". " };
     let count =
         |matches_cell: fn(&ReportCell) -> bool| report.cells.iter().filter(|cell| matches_cell(cell)).count();
-    let has_failed =
-        |cell: &ReportCell| matches!(cell.verdict, Verdict::Fail | Verdict::Expected) && !only_differs(cell);
+    let (unexpected, expected) = (
+        count(|cell| cell.verdict == Verdict::Fail && !only_differs(cell)),
+        count(|cell| cell.verdict == Verdict::Expected && !only_differs(cell)),
+    );
+    // A run that passes has accepted all its findings, for example by --fail-on.
+    let failed = if outcome.answer() == Answer::Passed { 0 } else { unexpected };
     let mut counts =
         vec![format!("{} passed", counted(count(|cell| cell.verdict == Verdict::Pass), "check"))];
     for (number, of_one, of_several) in [
-        (count(has_failed), "failed", "failed"),
+        (failed, "failed", "failed"),
+        (unexpected + expected - failed, "had an accepted finding", "had accepted findings"),
         (count(only_differs), "differed", "differed"),
         (count(|cell| !cell.is_observed() && !cell.skipped), "was not observed", "were not observed"),
         (count(|cell| cell.skipped), "was skipped", "were skipped"),

@@ -1,13 +1,14 @@
 //! `fencelab merge REPORT...`: merges the JSON reports of several runs.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
 
 use super::suite_run;
 use super::suite_run::args::ReportArgs;
-use crate::exit::{ExitKind, VerbError};
-use crate::outcome::merge;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::outcome::{RunOutcome, merge};
 use crate::report::json;
 
 /// Options of `merge`.
@@ -29,9 +30,22 @@ pub(crate) struct MergeArgs {
 
 pub(crate) fn run(args: MergeArgs) -> Result<ExitKind, VerbError> {
     args.reports.check()?;
-    let outcomes = args.files.iter().map(|path| json::load(path)).collect::<Result<Vec<_>, _>>()?;
+    let outcomes = load_each_once(&args.files)?;
     let Some(outcome) = merge::merge(outcomes, suite_run::command_line()) else {
         return Err(VerbError::new(ExitKind::Usage, "name the reports to merge"));
     };
     suite_run::publish(&outcome, None, None, "", &args.reports)
+}
+
+/// Loads the reports. A run counts once, also if two patterns name its file, or if there is a copy of the file.
+fn load_each_once(files: &[PathBuf]) -> Result<Vec<RunOutcome>, VerbError> {
+    let (mut outcomes, mut runs) = (Vec::new(), BTreeSet::new());
+    for path in files {
+        let outcome = json::load(path)?;
+        let report = serde_json::to_string(&outcome.report).or_exit(ExitKind::System)?;
+        if runs.insert((outcome.started.clone(), outcome.shard, report)) {
+            outcomes.push(outcome);
+        }
+    }
+    Ok(outcomes)
 }

@@ -14,7 +14,7 @@ use indicatif::{ProgressBar, ProgressIterator};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::publish::{ReportOptions, VerbResult};
-use crate::report::quorum::{self as report, QuorumResult, QuorumStage};
+use crate::report::quorum::{self as report, QuorumResult, QuorumSearch, QuorumStage};
 use crate::terminal::{ColorChoice, TermPainter, print_notice};
 use crate::{output, signals};
 
@@ -26,7 +26,7 @@ const FINDINGS_MAX: usize = 50;
 #[command(after_help = "Examples:\n  fencelab quorum corosync.conf --split 1,2/3\n  \
     fencelab quorum corosync.conf --lose-arbiter 1 --split 1/2\n  \
     fencelab quorum corosync.conf --down 4 --wait --down 3 --up 3,4 --svg steps.svg\n  fencelab quorum corosync.conf --search\n\n\
-    The exit code is 1 if two partitions can be quorate at the same time. Without a file, --json prints one line for each step.")]
+    The exit code is 1 if two partitions can be quorate at the same time, and 8 if you give neither a step nor --search. Without a file, --json prints one line for each step.")]
 pub(crate) struct QuorumArgs {
     /// The corosync.conf.
     file: PathBuf,
@@ -67,8 +67,9 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
         Ok(outcomes.clone())
     };
     let reached = take_steps(args.steps.read(&setup.rules).or_exit(ExitKind::Usage)?)?;
-    let stop = StopHandle::default();
+    let mut search = QuorumSearch::NotAsked;
     if args.search {
+        let stop = StopHandle::default();
         signals::ask_to_stop(stop.clone())?;
         let count = sequence_count(&setup);
         let seeds = (0..count).take_while(|_| !stop.is_requested()).progress_with(ProgressBar::new(count));
@@ -77,17 +78,14 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
         let findings = seeds
             .zip(reached.iter().cycle())
             .filter_map(|(seed, start)| find_split_brain(&setup, start, seed));
-        match findings.take(FINDINGS_MAX).min_by_key(Vec::len) {
-            Some(steps) => drop(take_steps(steps)?),
-            None if stop.is_requested() => {}
-            None => print_notice(format!("none of {count} random sequences leaves two partitions quorate")),
-        }
+        take_steps(findings.take(FINDINGS_MAX).min_by_key(Vec::len).unwrap_or_default())?;
+        search = if stop.is_requested() { QuorumSearch::Interrupted } else { QuorumSearch::Finished(count) };
     }
     if let Some(path) = &args.svg {
         output::to_file(path, report::picture(&setup.rules, &stages).as_bytes())?;
     }
 
-    let result = QuorumResult { rules: &setup.rules, stages: &stages, is_interrupted: stop.is_requested() };
+    let result = QuorumResult { rules: &setup.rules, stages: &stages, search };
     if args.reports.json.is_some() && args.reports.json_file().is_none() {
         stages.iter().try_for_each(|stage| output::line(report::json(stage)))?;
         return args.reports.write_files(&result).map(|()| result.conclusion().exit());

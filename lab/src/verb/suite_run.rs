@@ -161,7 +161,7 @@ pub(super) fn publish(
         pen,
         verbose: reports.verbose,
         show_command: show_command.as_deref(),
-        runs: &fault_runs::render(&outcome.report, reports.verbose, pen),
+        runs: &fault_runs::render(outcome, reports.verbose, pen),
     };
     let result = SuiteResult { outcome, error, saved: saved.unwrap_or_default(), comparison, view };
 

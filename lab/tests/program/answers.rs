@@ -1,25 +1,13 @@
 //! The headline, the exit code and the reports of each verb that judges give one answer, whichever reports are chosen.
+//!
+//! The rows of `ocf` are in the target `peers`, and those of `drill` in `scenarios`.
 
 use serde_json::Value;
 
+use crate::fixture::Fixture;
 use crate::fixture::agents::FIX;
-use crate::fixture::{Exit, Fixture};
+use crate::fixture::answers::{Answer, FAILED, PASSED, UNDECIDED, assert_agrees, last_headline};
 use crate::{check, replay_folder, verify};
-
-/// An answer, as each output spells it.
-#[derive(Clone, Copy)]
-struct Answer {
-    exit: Exit,
-    json: &'static str,
-    /// One of these is in the headline.
-    words: &'static [&'static str],
-}
-
-const PASSED: Answer =
-    Answer { exit: Exit::Success, json: "passed", words: &["PASSED", "AS RECORDED", "THE SAME"] };
-const FAILED: Answer =
-    Answer { exit: Exit::Findings, json: "failed", words: &["FAILED", "UNSAFE", "DIFFERS", "WORSE"] };
-const UNDECIDED: Answer = Answer { exit: Exit::Untested, json: "undecided", words: &["UNDECIDED"] };
 
 /// Each row makes a fixture, and has the commands that give each answer there.
 type Row = (fn() -> Fixture, &'static [(&'static str, Answer)]);
@@ -32,6 +20,8 @@ const TABLE: [Row; 9] = [
             ("test ./fence_mine apc/rpdu-cli --action off --power on --fault state-unknown", FAILED),
             ("test ./fixed apc/rpdu-cli --action status --fault drop@cycle", UNDECIDED),
             ("hunt builtin:fence_apc_snmp apc/rpdu --cases 5", PASSED),
+            ("hunt ./hasty apc/rpdu-cli --action off --cases 1", FAILED),
+            ("hunt ./orphan apc/rpdu-cli --cases 1", UNDECIDED),
             ("bench agent ./fixed apc/rpdu-cli --action off --virtual-time --against ./fence_mine", PASSED),
             ("bench agent ./slow apc/rpdu-cli --action off --virtual-time --against ./fixed", FAILED),
             // One round in real time is too few to tell a change from noise.
@@ -79,13 +69,22 @@ const TABLE: [Row; 9] = [
     (check::with_cluster, &[("check --no-rehearsal cib.xml", PASSED)]),
     (check::with_shared_plug, &[("check --no-rehearsal cib.xml", FAILED)]),
     (check::with_unknown_agent, &[("check --no-rehearsal cib.xml", UNDECIDED)]),
-    (with_quorum, &[("quorum corosync.conf", PASSED), ("quorum corosync.conf --split 1/2", FAILED)]),
+    (
+        with_quorum,
+        &[
+            ("quorum corosync.conf --down 1", PASSED),
+            ("quorum corosync.conf --split 1/2", FAILED),
+            ("quorum corosync.conf", UNDECIDED),
+        ],
+    ),
 ];
 
 fn with_agents() -> Fixture {
     let fixture = Fixture::with_sample_agent(&[]);
     let fixed = crate::fixture::agents::sample_agent(&[FIX]);
     fixture.write_program("fixed", &fixed);
+    fixture.write_program("hasty", &fixed.replace("\nlog_in\n", "\nexit 0\n"));
+    fixture.write_program("orphan", "#!/no/such/interpreter\n");
     fixture.write_program("slow", &fixed.replace("\nlog_in\n", "\nlog_in\nsleep 2\n"));
     fixture
 }
@@ -132,39 +131,6 @@ fn with_quorum() -> Fixture {
     fixture
 }
 
-/// Returns the headline, which only notes and the next command may follow.
-fn last_headline(text: &str) -> &str {
-    text.lines().rfind(|line| !line.starts_with("  - ") && !line.starts_with("To ")).unwrap_or_default()
-}
-
-#[track_caller]
-fn assert_agrees(fixture: &Fixture, command: &str, answer: Answer) {
-    let plain = fixture.run(command);
-    let headline = last_headline(plain.assert_exit(answer.exit).stdout());
-    assert!(answer.words.iter().any(|word| headline.contains(word)), "{plain}");
-    assert!(headline.matches(". ").count() < 2, "a headline has at most two sentences:\n{plain}");
-
-    let run = fixture.run(&format!("{command} --json r.json --junit r.xml --markdown r.md --html r.html"));
-    assert_eq!(last_headline(run.assert_exit(answer.exit).stdout()), headline, "{run}");
-    assert_eq!(last_headline(fixture.run("show r.json").assert_success().stdout()), headline, "{command}");
-
-    let json = fixture.read_json("r.json");
-    assert_eq!(json.get("headline").unwrap_or(&json["answer"]), headline, "{command}");
-    assert!(json["result"] == answer.json && json["exit"] == answer.exit as u8, "{command}: {json}");
-
-    let junit = fixture.read("r.xml");
-    let by_cases = match (junit.contains("<failure"), junit.contains("<error")) {
-        (true, _) => FAILED,
-        (false, true) => UNDECIDED,
-        (false, false) => PASSED,
-    };
-    assert_eq!(by_cases.json, answer.json, "{command}: {junit}");
-    assert!(junit.contains(headline) && junit.contains("<testcase"), "{command}: {junit}");
-
-    assert!(fixture.read("r.md").contains(&headline.replace('`', "")), "{command}");
-    assert!(fixture.read("r.html").starts_with("<!DOCTYPE html>"), "{command}");
-}
-
 #[test]
 fn every_verb_gives_one_answer_in_all_its_outputs() {
     for (make_fixture, runs) in TABLE {
@@ -173,6 +139,31 @@ fn every_verb_gives_one_answer_in_all_its_outputs() {
             assert_agrees(&fixture, command, *answer);
         }
     }
+}
+
+#[test]
+fn a_run_that_is_merged_twice_counts_once() {
+    let fixture = Fixture::new();
+    for name in ["a", "b"] {
+        fixture
+            .run(&format!("hunt builtin:fence_apc_snmp apc/rpdu --cases 5 --json {name}.json"))
+            .assert_success();
+    }
+    fixture.write("copy.json", fixture.read_json("a.json").to_string());
+
+    fixture.run("merge a.json a.json copy.json").assert_prints("the 5 cases");
+    fixture.run("merge a.json b.json").assert_prints("the 10 cases");
+}
+
+#[test]
+fn nothing_is_said_to_have_failed_above_a_pass() {
+    let fixture = with_agents();
+    let test = "test ./fence_mine apc/rpdu-cli --action off --power on --fault state-unknown";
+    fixture.run(&format!("{test} --json old.json")).assert_prints(" failed");
+
+    let run = fixture.run(&format!("{test} --baseline old.json"));
+
+    run.assert_success().assert_prints("had accepted findings").assert_never_prints(" failed");
 }
 
 #[test]

@@ -15,7 +15,7 @@ const CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0
 const COROSYNC: &str = "totem {\n  version: 2\n}\nquorum {\n  provider: corosync_votequorum\n}\n\
     nodelist {\n  node {\n    ring0_addr: n1\n    nodeid: 1\n  }\n}\n";
 const LOG: &str = include_str!("../../../docs/examples/broken-cluster/pacemaker.log");
-const DRAW: &str = "quorum corosync.conf --svg";
+const DRAW: &str = "quorum corosync.conf --heal --svg";
 
 fn with_cluster() -> Fixture {
     let fixture = Fixture::with_sample_agent(&[]);

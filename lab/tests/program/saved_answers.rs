@@ -20,7 +20,7 @@ fn document(element: &str) -> String {
 #[test]
 fn the_answers_of_an_ilo_fit_only_its_generation_and_its_words() {
     for (processor, word, device, code, said) in [
-        ("iLO3", "OFF", "hpe/ilo3-ribcl", 0, "GET_ASSET_TAG: recorded ASSET_TAG, emulated error 0x0001"),
+        ("iLO3", "OFF", "hpe/ilo3-ribcl", 8, "GET_ASSET_TAG: recorded ASSET_TAG, emulated error 0x0001"),
         ("iLO3", "DOWN", "hpe/ilo3-ribcl", 1, "recorded DOWN, emulated ON"),
         ("iLO4", "ON", "hpe/ilo3-ribcl", 1, "recorded iLO4, emulated iLO3"),
         ("iLO2", "ON", "hpe/ilo2-ribcl", 1, "recorded in HTTP, emulated directly inside TLS"),

@@ -75,6 +75,16 @@ fn a_slow_bmc_fits_and_one_that_stays_on_differs() {
 }
 
 #[test]
+fn a_status_without_a_power_command_is_undecided() {
+    let fixture = with_log(&ipmi_log(&[IS_ON]));
+    fixture.run("import agent.log --vendor Dell -o status.jsonl").assert_success();
+
+    let run = fixture.run("verify dell/idrac9 status.jsonl");
+
+    run.assert_exit(Exit::Untested).assert_prints("no power command was compared");
+}
+
+#[test]
 fn a_pdu_fits_only_if_the_same_code_switches_it_off() {
     for (code, exit) in [(2, Exit::Success), (1, Exit::Findings)] {
         with_log(&snmp_log(code)).run("verify apc/rpdu agent.log").assert_exit(exit);

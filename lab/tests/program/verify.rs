@@ -181,7 +181,9 @@ fn a_walk_without_outlets_is_no_evidence_for_switching() {
         .assert_prints("fits in part");
     let metered: String =
         walk(&FOUR).split_inclusive('\n').filter(|line| !line.contains("32473.5.")).collect();
-    verify(&fixture, &metered).assert_success().assert_prints("no object that accepts power commands");
+    verify(&fixture, &metered)
+        .assert_exit(Exit::Untested)
+        .assert_prints("no object that accepts power commands");
     verify(&fixture, "1.3.6.1.2.1.1.1.0|4|Some PDU\n")
         .assert_exit(Exit::Untested)
         .assert_prints("not compared: the recording shows nothing");

@@ -375,7 +375,7 @@ def predict(seed: int) -> list[list[State]]:
         conf.flush()
         command = ["fencelab", "quorum", conf.name, "--json", *(word for step in steps for word in option(step))]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
-    if done.returncode > 1:
+    if done.returncode not in (0, 1, 8):
         sys.exit(f"seed {seed}: {done.stderr}")
     stages = [json.loads(line) for line in done.stdout.splitlines()]
     outcomes = [stage.get("outcomes", [stage]) for stage in stages]

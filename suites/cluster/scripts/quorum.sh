@@ -23,7 +23,7 @@ shows() { await prints "Quorate: +$2.*Total votes: +$3" on "$1" corosync-quorumt
 
 # Waits until corosync on every node says what `fencelab quorum` says after these steps.
 as_predicted() {
-  { fencelab quorum etc/corosync.conf --json "$@" || [ $? = 1 ]; } | tail -n 1 | python3 -c '
+  { fencelab quorum etc/corosync.conf --json "$@" || [[ $? = [18] ]]; } | tail -n 1 | python3 -c '
 import json, sys
 for n in json.load(sys.stdin)["nodes"]:
     print(n["id"], "Yes" if n["quorate"] else "No", "{votes}[[:space:]]+Quorum: +{needed}".format(**n))' >predicted

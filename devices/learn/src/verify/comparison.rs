@@ -117,6 +117,8 @@ pub struct Comparison {
     pub differences: Vec<WeightedDifference>,
     /// The number of facts on the way to switching that were compared.
     pub switching: usize,
+    /// Whether a power command was compared. A walk or a crawl stands for one if it describes the device's commands.
+    pub has_command: bool,
     /// The number of facts that were compared and say whose device it is.
     pub identity: usize,
     /// The number of other facts that were compared.

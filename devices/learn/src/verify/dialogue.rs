@@ -404,6 +404,7 @@ pub(super) fn quoted(text: &str) -> String {
 /// Notes what a dialogue has left out. Prompts alone say nothing about switching.
 pub(super) fn note_gaps(coverage: Coverage, comparison: &mut Comparison) {
     let Coverage { has_read, has_ordered } = coverage;
+    comparison.has_command |= has_ordered;
     if !has_read && !has_ordered {
         // Forget the prompts that agreed, and keep only the differences.
         comparison.switching = comparison.count(Switching);

@@ -52,6 +52,7 @@ pub(super) fn compare(
     let count = |id: CommandId| served.iter().filter(|exchange| command(exchange) == id).count();
     let readings = count(CommandId::CHASSIS_STATUS);
     let orders = count(CommandId::CHASSIS_CONTROL);
+    comparison.has_command = orders > 0;
     match (readings, orders) {
         (0, 0) => comparison.add_gap("the recording contains no status query and no power command"),
         (_, 0) => comparison.add_gap("the recording contains no power command"),

@@ -46,6 +46,7 @@ pub(super) fn compare(
     let timeline = recorded_timeline(&named.transcript);
     let proof = crate::redfish::check(spec, std::slice::from_ref(named))?;
     comparison.switching += orders;
+    comparison.has_command = orders > 0;
     for difference in proof.differences.iter().filter(|difference| difference.power) {
         comparison.add_difference(
             weigh_power(timeline.as_ref(), difference.place.line),

@@ -154,6 +154,7 @@ fn compare_orders(client: &IloClient<'_>, recording: &IloRecording, comparison: 
             );
         }
     }
+    comparison.has_command = has_change;
     if words.is_empty() {
         comparison.add_gap("the recording never reads the power state");
     } else if recording.orders.is_empty() {

@@ -228,6 +228,7 @@ impl SnmpVerifier<'_> {
         let emulated = self.client.ask(request).map(|answer| answer.error);
         if emulated.is_some_and(|error| error.is_ok() == recorded.is_ok()) {
             self.has_order |= is_order && recorded.is_ok();
+            self.comparison.has_command |= is_order && recorded.is_ok();
             return self.comparison.add_agreement(if is_order && recorded.is_ok() {
                 Switching
             } else {
@@ -408,6 +409,7 @@ impl SnmpVerifier<'_> {
                  either the walk is incomplete, or the unit is a metering-only model",
             ),
         };
+        self.comparison.has_command |= gap.is_none() && !self.walked.is_empty();
         if let Some(gap) = gap {
             self.comparison.gaps.push(gap.to_owned());
         }

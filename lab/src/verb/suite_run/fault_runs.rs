@@ -1,9 +1,11 @@
 //! Renders the runs of `test --fault` for the terminal: what the agent was asked, what it did, and what
 //! happened to the plug.
 
-use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, Report, SubjectKind};
+use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, SubjectKind};
 
+use crate::conclusion::Answer;
 use crate::dialogue::{self, DialogueLine};
+use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless};
 use crate::verb::show;
 use crate::wording::counted;
@@ -13,7 +15,8 @@ const LISTED: usize = 4;
 const OUTPUT_LINES: usize = 5;
 
 /// Renders every run that is not shown as a finding. Only `verbose` shows the dialogues.
-pub(crate) fn render(report: &Report, verbose: bool, pen: TermPainter) -> String {
+pub(crate) fn render(outcome: &RunOutcome, verbose: bool, pen: TermPainter) -> String {
+    let report = &outcome.report;
     let findings = report.findings();
     let is_finding_of = |trial: &FaultRun, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
@@ -25,7 +28,8 @@ pub(crate) fn render(report: &Report, verbose: bool, pen: TermPainter) -> String
         report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_finding_of(trial, finding)));
     let others = Vec::from_iter(others);
     if verbose || report.trials.len() == 1 {
-        return others.iter().map(|trial| render_run(trial, report.subject_kind(), verbose, pen)).collect();
+        let (subject, answer) = (report.subject_kind(), outcome.answer());
+        return others.iter().map(|trial| render_run(trial, subject, answer, verbose, pen)).collect();
     }
 
     let mut text = String::from_iter(others.iter().take(LISTED).map(|trial| render_briefly(trial, pen)));
@@ -60,7 +64,13 @@ fn title(trial: &FaultRun) -> String {
     ))
 }
 
-fn render_run(trial: &FaultRun, subject: SubjectKind, verbose: bool, pen: TermPainter) -> String {
+fn render_run(
+    trial: &FaultRun,
+    subject: SubjectKind,
+    answer: Answer,
+    verbose: bool,
+    pen: TermPainter,
+) -> String {
     let mut text = format!("{}\n", pen.paint(TextRole::Strong, title(trial)));
     if let Some(transcript) = trial.transcript.as_ref().filter(|_| verbose) {
         text += &render_dialogue(&dialogue::lines(&transcript.events), subject, pen);
@@ -84,7 +94,7 @@ fn render_run(trial: &FaultRun, subject: SubjectKind, verbose: bool, pen: TermPa
     for fault in &trial.idle_faults {
         field("fault", &format!("`{fault}` was never triggered in this run"));
     }
-    for (name, verdict) in verdicts(trial) {
+    for (name, verdict) in verdicts(trial, answer) {
         field(name, &verdict);
     }
     text + "\n"
@@ -108,7 +118,8 @@ fn render_dialogue(lines: &[DialogueLine], subject: SubjectKind, pen: TermPainte
 }
 
 /// Returns a line for each property that passed or failed, with its evidence, and one for those that were not observed.
-fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
+fn verdicts(trial: &FaultRun, answer: Answer) -> Vec<(&'static str, String)> {
+    let failed = if answer == Answer::Passed { "accepted" } else { "failed" };
     let mut lines = Vec::new();
     let mut not_exercised = Vec::new();
     for (property, result) in &trial.verdicts {
@@ -116,7 +127,7 @@ fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
             CheckResult::Held(evidence) => lines.push(("passed", format!("{property}: {evidence}"))),
             CheckResult::Broken(breach) => {
                 // In a comparison, an improvement is a difference too.
-                let name = if breach.class.is_failure() { "failed" } else { "differed" };
+                let name = if breach.class.is_failure() { failed } else { "differed" };
                 lines.push((name, format!("{property}: {}", breach.evidence)));
             }
             CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => {

@@ -34,6 +34,7 @@ impl VerifyResult {
         let lighter =
             comparison.count(DifferenceWeight::Version) + comparison.count(DifferenceWeight::Detail);
         let lacks_switching = comparison.switching == 0 && !self.any_shows(|other| other.switching > 0);
+        let lacks_command = !comparison.has_command && !self.any_shows(|other| other.has_command);
         match comparison.verdict() {
             FitVerdict::Differs if self.has_device => {
                 (Answer::Failed, format!("{device} differs from {name}."))
@@ -53,6 +54,10 @@ impl VerifyResult {
             _ if lacks_switching => (
                 Answer::Undecided,
                 format!("{device} has the identity of {name}, but no switching was compared."),
+            ),
+            _ if lacks_command => (
+                Answer::Undecided,
+                format!("{device} answers like {name}, but no power command was compared."),
             ),
             _ if self.is_strict && !comparison.gaps.is_empty() => (
                 Answer::Undecided,
