@@ -24,6 +24,7 @@ mod manual;
 mod network;
 mod new_certificates;
 mod new_snmp;
+mod ocf;
 mod pages;
 mod platforms;
 mod probe;

@@ -1,6 +1,16 @@
 //! Drills real clusters. They mostly wait, so they run with the profile `scenarios` of nextest.
 
+mod answers;
+#[path = "../program/fixture/mod.rs"]
+#[allow(dead_code, unused_imports, reason = "each test program uses a part of it")]
+mod fixture;
 mod prediction;
+#[path = "../program/process.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod process;
+#[path = "../support/mod.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod support;
 
 use std::fs;
 use std::io::{BufRead, BufReader};
