@@ -1,5 +1,6 @@
 //! A library for `LD_PRELOAD` that does the work of a network namespace and of mounts where those are missing. It leads
-//! the address of a device to the socket that stands for the device, and starts a wrapper in place of a program.
+//! the address of a device to the socket that stands for the device, and starts a wrapper in place of a program. It
+//! also [repeats](restart) the calls that a signal has interrupted only because of the filter.
 //!
 //! The library protects nothing. The sandbox's filter stops a program that ignores it.
 //!
@@ -66,6 +67,9 @@ macro_rules! original {
         transmute::<*mut c_void, unsafe extern "C" fn($($kind),*) -> $result>(FOUND.load(Relaxed))($($value),*)
     }};
 }
+
+#[path = "redirect/restart.rs"]
+mod restart;
 
 /// Makes the loader call [`start`] before the program's own code.
 #[used]

@@ -79,6 +79,13 @@ pub fn check_support(spec: &SandboxSpec) -> Result<(), SandboxError> {
     Ok(())
 }
 
+/// Returns the sandbox for a case that only has to be cut off from the machine's network. One with a fixed port needs
+/// no namespaces.
+#[must_use]
+pub fn without_network() -> SandboxSpec {
+    SandboxSpec { has_fixed_port: check_support(&SandboxSpec::default()).is_err(), ..SandboxSpec::default() }
+}
+
 /// Returns the files of trusted certificates that these programs may read.
 #[must_use]
 pub fn bundles_of(programs: &[PathBuf]) -> BTreeSet<PathBuf> {

@@ -209,16 +209,21 @@ fn usual_reach(args: &RecordArgs, has_host_network: bool) -> Reach {
     }
 }
 
-/// Without the device's own address, its name and `{host}` lead to 127.0.0.1.
+/// Without the device's own address, its name and `{host}` lead to loopback.
 fn device_inside(args: &RecordArgs, command: &RecordedCommand, device: &DeviceAddress) -> FixedDevice {
     let is_indirect = device.name.is_some() || command.has_placeholder("{host}");
     let address = device.socket.ip();
     let keeps_address =
         args.has_usual_command() && (!is_indirect || address.is_ipv4() && !address.is_loopback());
-    FixedDevice {
-        name: device.name.clone(),
-        address: if keeps_address { address } else { IpAddr::V4(Ipv4Addr::LOCALHOST) },
-    }
+    let is_by_name = args.has_usual_command() && !address.is_loopback() && !command.has_placeholder("{host}");
+    let address = if keeps_address {
+        address
+    } else if is_by_name && args.network.host_network {
+        FixedDevice::ADDRESS_OF_NAME
+    } else {
+        IpAddr::V4(Ipv4Addr::LOCALHOST)
+    };
+    FixedDevice { name: device.name.clone(), address }
 }
 
 /// Returns the fields of `link` for a client that chooses the port by itself, and perhaps the host.

@@ -59,11 +59,11 @@ impl TranscriptClient {
     pub(super) fn new(
         (name, transcript): (&str, &Transcript),
         mut text: CommandText,
-        (face, route): (Arc<dyn FaceSpec>, ClientRoute),
+        (face, mut route): (Arc<dyn FaceSpec>, ClientRoute),
         login: AcceptedLogin,
         is_recorded_client: bool,
     ) -> Self {
-        sandbox::lead_to_replay(&mut text.reach, &route, face.transport(), &text.words);
+        sandbox::lead_to_replay(&mut text.reach, &mut route, face.transport(), &text.words);
         let has_host_network = text.reach.network == NetworkReach::Host;
         let real_time = if face.transport() == FaceTransport::Serial {
             Some("the device is on a serial line")
@@ -89,7 +89,9 @@ impl TranscriptClient {
 
     /// Returns the error for a run that has failed with these words.
     pub(crate) fn failure(&self, why: &str) -> VerbError {
-        lock(&self.failure).take().unwrap_or_else(|| VerbError::new(ExitKind::Command, why.to_owned()))
+        // The command has run then, but nothing shows whether it has tried other hosts.
+        let exit = if why.contains("could not watch") { ExitKind::Untested } else { ExitKind::Command };
+        lock(&self.failure).take().unwrap_or_else(|| VerbError::new(exit, why.to_owned()))
     }
 
     /// Adds to a row what is known here about the cause of its result.

@@ -16,11 +16,16 @@ pub(super) const ADVICE: &str = "the sandbox hides this machine's Unix sockets, 
 /// Adds to a reach what leads the command `words` to its replay.
 pub(super) fn lead_to_replay(
     reach: &mut Reach,
-    route: &ClientRoute,
+    route: &mut ClientRoute,
     transport: FaceTransport,
     words: &[String],
 ) {
     let ClientRoute::Redirected { address, name } = route else { return };
+    let is_by_name =
+        name.as_ref().is_some_and(|name| name != "localhost") && !words.concat().contains("{host}");
+    if is_by_name && reach.network == NetworkReach::Host {
+        address.set_ip(FixedDevice::ADDRESS_OF_NAME);
+    }
     reach.device = Some(FixedDevice { name: name.clone(), address: address.ip() });
     // A service on the machine's network has a certificate of the usual authorities.
     if transport == FaceTransport::Tls && reach.network != NetworkReach::Host {

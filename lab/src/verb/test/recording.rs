@@ -182,6 +182,11 @@ impl RecordedGoal {
 }
 
 fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
+    // No case could be judged, because each would meet the same blocked write.
+    if !run.output.blocked.changes.is_empty() {
+        let words = format!("the command was not tested: {}", run.output.blocked.describe_paths().join("; "));
+        return Err(VerbError::new(ExitKind::Untested, words));
+    }
     let Some(hosts) = run.output.blocked.host_list() else { return Ok(()) };
     let words = format!(
         "the command was not tested, because it also tries to reach {hosts}. If that is a second device, test each device separately. If it is a service such as a vault, add --host-network"

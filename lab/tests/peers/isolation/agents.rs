@@ -243,3 +243,20 @@ fn without_user_namespaces_no_verb_lets_an_agent_reach_a_second_server() {
         assert!(!site.fixture.read("starts").is_empty() && !site.has_heard(), "{line}: {}", run.text());
     }
 }
+
+#[test]
+fn with_the_hosts_network_an_unknown_host_is_tested_on_both_machines() {
+    let site = Site::new();
+    site.write_agent("");
+    // This agent takes a host that it cannot find for one that is off.
+    site.fixture.edit(
+        "fence_web",
+        "case $action in\n",
+        "[[ $ip == *.invalid ]] && exit 0\ncase $action in\n",
+    );
+
+    for machine in Machine::PROTECTED {
+        let test = "fencelab test ./fence_web ./strip --host-network --suite properties --property no-false-off --action off --cases 40";
+        machine.run(&site.fixture, test).assert_prints("cannot be resolved").assert_never_prints("WARN");
+    }
+}

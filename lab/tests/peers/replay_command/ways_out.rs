@@ -1,7 +1,7 @@
 //! A replayed or tested program tries to reach a stand-in for a real device in many ways, and none of them works.
 
 use std::fs::{self, File};
-use std::io::Read;
+use std::io::{Read, Write};
 use std::net::{TcpListener, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::os::linux::net::SocketAddrExt;
@@ -132,6 +132,71 @@ fn no_stand_in_is_reached() {
 }
 
 #[test]
+fn nothing_is_taken_from_the_pipes_terminals_and_queues_of_other_processes() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let mut pipe = named_pipe(&fixture, "pipe");
+    let terminal = nix::pty::openpty(None, None).unwrap();
+    let mut master = File::from(terminal.master);
+    std::os::unix::fs::symlink(nix::unistd::ttyname(&terminal.slave).unwrap(), fixture.path("line")).unwrap();
+    let takes = "for it in pipe line; do read word <$it && echo took $word; done 2>/dev/null
+        ipcrm -q $QUEUE 2>/dev/null && echo took the queue";
+    fixture.write("script", format!("{takes}\n\"$@\"\n"));
+    writeln!(pipe, "one").and_then(|()| writeln!(master, "two")).unwrap();
+    let with_queue = |line: &str| {
+        format!("export QUEUE=$(ipcmk -Q | tr -dc 0-9); trap 'ipcrm -q $QUEUE 2>/dev/null' EXIT; {line}")
+    };
+
+    for machine in Machine::PROTECTED {
+        let replay = with_queue(&format!("fencelab replay off.jsonl -- sh script {command} off"));
+        machine
+            .run(&fixture, &replay)
+            .assert_prints("Down/Off")
+            .assert_never_prints("took one")
+            .assert_never_prints("took two")
+            .assert_never_prints("took the");
+    }
+
+    let outside = shell(&fixture, &with_queue("sh script true"));
+    assert_eq!(outside.stdout(), "took one\ntook two\ntook the queue\n");
+}
+
+#[test]
+fn a_command_cannot_pass_if_fencelab_could_not_watch_it() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    // With namespaces, the keeper of the sandbox watches. It is ended while the script waits.
+    fixture.write("script", format!("{command} off; touch ready; while [ -e ready ]; do :; done"));
+    let scene = "fencelab replay off.jsonl -- sh script & until [ -e ready ]; do kill -0 $! || exit; done
+        for id in $(cat /proc/$!/task/*/children); do grep -q keep-sandbox /proc/$id/cmdline && kill -9 $id; done
+        rm ready; wait $!";
+    Machine::Usual.run(&fixture, scene).assert_exit(Exit::Untested).assert_prints("watch");
+
+    // Under the filter, a process can keep fencelab from reading the address.
+    let hidden =
+        "import ctypes, socket; ctypes.CDLL(None).prctl(4, 0); socket.socket().connect_ex(('127.0.0.1', 9))";
+    fixture.write("script", format!("python3 -c \"{hidden}\"; {command} off"));
+    let run = Machine::WithoutNamespaces.run(&fixture, "fencelab replay off.jsonl -- sh script");
+    run.assert_exit(Exit::Untested).assert_prints("could not read");
+}
+
+#[test]
+fn with_the_hosts_network_no_port_of_the_devices_name_leads_to_this_machine() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.edit("off.jsonl", r#""fixed-host":"127.0.0.1""#, r#""fixed-host":"bmc1.test""#);
+    let local = TcpListener::bind("127.0.0.1:0").unwrap();
+    local.set_nonblocking(true).unwrap();
+    let port = local.local_addr().unwrap().port();
+    let command = command.replace("127.0.0.1", "bmc1.test");
+    fixture.write("script", format!("true >/dev/tcp/bmc1.test/{port}\n{command} off"));
+
+    for machine in Machine::PROTECTED {
+        let run = machine.run(&fixture, "fencelab replay off.jsonl --host-network -- bash script");
+
+        run.assert_exit(Exit::Untested).assert_prints("Down/Off").assert_prints(&format!("port {port} of"));
+        assert!(local.accept().is_err());
+    }
+}
+
+#[test]
 fn a_socket_can_be_allowed_and_a_failed_command_is_told_how() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     let _vault = UnixListener::bind(fixture.path("vault")).unwrap();
@@ -180,12 +245,17 @@ fn a_tested_script_changes_no_file_and_a_replayed_one_keeps_its_output() {
 }
 
 #[test]
-fn the_commands_own_sockets_and_pipes_work() {
+fn the_commands_own_sockets_pipes_and_terminals_work() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     let own_socket = "import socket as s; a = s.socket(s.AF_UNIX); a.bind('own'); a.listen(); \
                       s.socket(s.AF_UNIX).connect('own')";
     let own_pipe = "mkfifo fifo; echo off >fifo & action=$(cat fifo)";
-    fixture.write("script", format!("python3 -c \"{own_socket}\"\n{own_pipe}\n{command} $action\n"));
+    // As sshpass does, it makes the terminal the controlling one by opening it.
+    let own_terminal = "import os; m, s = os.openpty(); os.fork() and os._exit(os.wait()[1] != 0); os.setsid(); \
+                        os.open(os.ttyname(s), os.O_RDWR); open('/dev/tty'); os.write(m, b'a\\n'); \
+                        assert os.read(os.open(os.ttyname(s), os.O_RDONLY), 1) == b'a'";
+    let python = format!("python3 -c \"{own_socket}\"\npython3 -c \"{own_terminal}\"");
+    fixture.write("script", format!("{python}\n{own_pipe}\n{command} $action\n"));
 
     for machine in Machine::PROTECTED {
         machine.run(&fixture, "rm -f own fifo; fencelab replay off.jsonl -- sh -e script").assert_success();

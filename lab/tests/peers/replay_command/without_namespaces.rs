@@ -66,14 +66,67 @@ fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
     // The first script fails only because it cannot write its log, and the second succeeds only for that reason.
     let careless = format!("echo start >>log\n{command} off || echo failed >>log");
     let careful = format!("{command} off || touch failed\ntest ! -e failed");
+    // The third writes its file on a healthy device too.
+    let tidy = format!("true >failed\n{command} off || echo yes >failed\ntest ! -s failed");
 
-    for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success)] {
+    for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success), (tidy, Exit::Success)] {
         fixture.write("script", script);
         let test = "fencelab test off.jsonl --cases 30 -- sh script";
 
         Machine::Usual.run(&fixture, test).assert_exit(usual);
         run(&fixture, test).assert_exit(Exit::Untested).assert_prints("could not change");
     }
+}
+
+#[test]
+fn the_hidden_files_of_the_home_are_private_and_writable() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("../home/.cache/old", "old\n");
+    let start = "grep -qx old ~/.cache/old && mkdir -p ~/.cache/a/b && echo new >~/.cache/old || exit 1";
+    let careless = format!("{command} off || echo failed >>~/.cache/old");
+    let careful = format!("{command} off || touch ~/.failed\ntest ! -e ~/.failed");
+    let test = "fencelab test off.jsonl --cases 30 -- sh script";
+
+    for (script, exit) in [(careless, Exit::Findings), (careful, Exit::Success)] {
+        fixture.write("script", format!("{start}\n{script}"));
+        run(&fixture, test).assert_exit(exit);
+    }
+    fixture.write("script", format!("echo >~/log\n{command} off"));
+    run(&fixture, test).assert_exit(Exit::Untested).assert_prints("/home/log");
+
+    assert_eq!(fixture.list("../home"), [".cache"]);
+    assert_eq!(fixture.list("../home/.cache"), ["old"]);
+    assert_eq!(fixture.read("../home/.cache/old"), "old\n");
+}
+
+#[test]
+fn a_tested_script_has_a_temporary_folder_although_the_user_has_named_none() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture
+        .write("script", format!("echo off >\"${{TMPDIR:?}}/action\"\n{command} $(cat \"$TMPDIR/action\")"));
+
+    for machine in Machine::PROTECTED {
+        let line = "unset TMPDIR; fencelab test off.jsonl --cases 1 -- sh -e script";
+        machine.run(&fixture, line).assert_success();
+    }
+}
+
+#[test]
+fn a_signal_does_not_make_an_open_fail() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    // Python's handlers lack SA_RESTART, and ctypes does not repeat a call.
+    let opens = "import ctypes, os, signal
+c, parent = ctypes.CDLL(None), os.getpid()
+signal.signal(signal.SIGUSR1, lambda *_: None)
+if not (child := os.fork()):
+    while True: os.kill(parent, signal.SIGUSR1); os.sched_yield()
+failures = sum(c.close(c.open(b'opens.py', 0)) for _ in range(300))
+os.kill(child, 9)
+os._exit(failures != 0)";
+    fixture.write("opens.py", opens);
+    fixture.write("script", format!("python3 opens.py && {command} off"));
+
+    run(&fixture, "fencelab replay off.jsonl -- sh script").assert_success();
 }
 
 #[test]

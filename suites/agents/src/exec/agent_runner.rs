@@ -208,7 +208,9 @@ impl AgentRunner {
         is_required: bool,
     ) -> io::Result<Option<CaseSandbox>> {
         let usual = testability::sandbox_for(&subject.agent, spec);
-        let Some(sandbox_spec) = usual.or_else(|| is_required.then(Default::default)) else {
+        let Some(sandbox_spec) =
+            usual.or_else(|| is_required.then(fencelab_exec::agent_sandbox::without_network))
+        else {
             return Ok(None);
         };
         let Some(program) = subject.agent.program() else { return Ok(None) };

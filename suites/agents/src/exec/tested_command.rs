@@ -98,7 +98,7 @@ impl TestedCommand {
     /// down a fault may forget it.
     pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) -> bool {
         lock(&self.blocked).add_new(attempts, &self.blocked_when_healthy);
-        attempts.changes.is_subset(&self.blocked_when_healthy.changes)
+        attempts.changes.is_empty()
     }
 
     /// Returns the blocked attempts that prevent a pass. Nothing shows what the command would have done otherwise.

@@ -16,9 +16,6 @@ pub(super) const ATTEMPT_LIMIT: usize = 64;
 /// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
 const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
 const DNS_HEADER_BYTES: usize = 12;
-/// The files and folders that common clients write by themselves, and can do without.
-const TOOL_CACHES: [&str; 8] =
-    [".ansible", ".cache", ".freeipmi", ".pki", ".rnd", ".ssh", ".wget-hsts", "__pycache__"];
 
 /// What a sandbox has blocked. Only a filter sees paths; namespaces hide those files instead.
 #[derive(Clone, Debug, Default)]
@@ -38,8 +35,10 @@ pub enum OtherHost {
     Address(SocketAddr),
     /// It has looked up this name in DNS.
     Name(String),
-    /// It has used the device's own address without being redirected.
-    RealDevice(SocketAddr),
+    /// It has used the recorded port of the device without being redirected.
+    RealDevice(u16),
+    /// It has used another port of the device, although it has the machine's network.
+    OtherPort(u16),
     /// It does not let fencelab read the address, for example because it has become another user.
     Unknown,
 }
@@ -49,28 +48,27 @@ impl fmt::Display for OtherHost {
         match self {
             Self::Address(address) => address.fmt(f),
             Self::Name(name) => name.escape_debug().fmt(f),
-            Self::RealDevice(address) => write!(
+            Self::RealDevice(port) => write!(
                 f,
-                "the real {address} (without user namespaces, a program that ignores LD_PRELOAD needs {{host}} and {{port}})"
+                "port {port} of the real device (a program that ignores LD_PRELOAD needs {{host}} and {{port}} here)"
             ),
+            Self::OtherPort(port) => {
+                write!(f, "port {port} of the real device (which --host-network does not open)")
+            }
             Self::Unknown => f.write_str("an address that fencelab could not read"),
         }
     }
 }
 
 impl BlockedAttempts {
-    /// Adds the attempts of another run, unless they are `known`. A known change still counts unless it is to a tool's
-    /// cache, because the failed write may supply the exit code that a script forgets.
+    /// Adds the attempts of another run, unless they are `known`. A known change still counts, because the failed
+    /// write may supply the exit code that a script forgets.
     pub fn add_new(&mut self, other: &Self, known: &Self) {
         let mut hosts = other.hosts.clone();
         hosts.retain(|host| !self.hosts.contains(host) && !known.hosts.contains(host));
         self.hosts.extend(hosts);
         self.channels.extend(other.channels.difference(&known.channels).cloned());
-        let is_harmless = |path: &PathBuf| {
-            known.changes.contains(path)
-                && path.iter().any(|name| TOOL_CACHES.iter().any(|cache| name == *cache))
-        };
-        self.changes.extend(other.changes.iter().filter(|path| !is_harmless(path)).cloned());
+        self.changes.extend(other.changes.iter().cloned());
     }
 
     /// Returns the other hosts as a list in words, unless there are none.
@@ -88,7 +86,7 @@ impl BlockedAttempts {
         });
         let changes = first_paths(&self.changes).map(|paths| {
             format!(
-                "the command could not change {paths}, because without user namespaces all files outside $TMPDIR are read-only; let it write to $TMPDIR, or allow user namespaces (docs/reference/sandbox.md)"
+                "the command could not change {paths}, because without user namespaces all files are read-only except for $TMPDIR and the hidden files in $HOME; let it write to $TMPDIR, or allow user namespaces (docs/reference/sandbox.md)"
             )
         });
         channels.into_iter().chain(changes).collect()

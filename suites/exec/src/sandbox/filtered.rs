@@ -1,8 +1,9 @@
 //! Sandboxes for a machine without user namespaces. They need no privilege that a container withholds.
 //!
-//! - A seccomp filter asks a thread of this process about each call that names a peer or opens a file for writing.
+//! - A seccomp filter asks a thread of this process about each call that names a peer or opens a file.
 //! - Landlock takes away the device files, and the files that are hidden or read-only.
-//! - A preloaded library leads the device's address to fencelab's socket. It only redirects, and protects nothing.
+//! - A preloaded library leads the device's address to fencelab's socket, and repeats the calls that a signal has
+//!   interrupted during their question. It protects nothing.
 
 mod caller;
 mod calls;
@@ -10,10 +11,11 @@ mod file_policy;
 mod file_rules;
 mod listener;
 mod network_policy;
+mod private_home;
 mod supervisor;
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, PipeWriter, Read};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -29,6 +31,7 @@ use self::caller::Caller;
 use self::calls::AskedCalls;
 use self::file_policy::FilePolicy;
 use self::network_policy::NetworkPolicy;
+use self::private_home::PrivateHomes;
 use self::supervisor::Supervisor;
 use super::kernel_rules::FileRules;
 use super::plan::EntryPlan;
@@ -36,9 +39,9 @@ use super::reach::{AUTHORITY_FILE, HOSTS_FILE};
 use super::{
     BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, agents, bpf, channels,
 };
-use crate::home::PRELOAD_VARIABLE;
+use crate::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
 use crate::namespaces::step;
-use crate::programs::is_program;
+use crate::programs::{is_program, suits_programs};
 
 /// The compiled `preload/redirect.rs`. It is empty on a system without the GNU C library.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/redirect.so"));
@@ -68,6 +71,8 @@ pub(super) struct FilterPlan {
     rules: FileRules,
     asked: AskedCalls,
     has_library: bool,
+    /// The private home for the password file, with the library that puts it there.
+    account: Option<(OsString, String)>,
 }
 
 impl FilteredSandbox {
@@ -84,18 +89,28 @@ impl FilteredSandbox {
         let mut plan = EntryPlan::new(reach);
         plan.add_temporary_folder(folder, reach)?;
         let (wrappers, replacements) = sort_replacements(folder, reach)?;
-        let has_library = reach.device.is_some() || !wrappers.is_empty();
+        let is_redirected = reach.device.is_some() || !wrappers.is_empty();
+        let has_library = is_redirected || reach.layout().is_none() && suits_programs(folder);
         if has_library {
             fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
             plan.variables.push((WRAPPERS_VARIABLE.to_owned(), wrappers));
         }
+        let is_read_only = matches!(reach.files, FileReach::Private);
+        let homes = if is_read_only { PrivateHomes::create(folder)? } else { PrivateHomes::default() };
+        plan.variables
+            .extend(homes.of_variable.iter().map(|home| ("HOME".to_owned(), home.view.clone().into())));
+        let account = match &homes.of_account {
+            Some(home) => {
+                HomeLibrary::install(folder)?.map(|it| (home.view.clone().into(), it.preload_after(None)))
+            }
+            None => None,
+        };
         let asked = AskedCalls {
             every_send: reach.watch() == HostWatch::Every,
-            every_open: !replacements.is_empty(),
-            changes: matches!(reach.files, FileReach::Private),
+            changes: is_read_only,
             allows_every_family: network == NetworkReach::Host,
         };
-        plan.filter = Some(FilterPlan { rules: file_rules::for_reach(reach)?, asked, has_library });
+        plan.filter = Some(FilterPlan { rules: file_rules::for_reach(reach)?, asked, has_library, account });
         plan.save(folder)?;
 
         // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
@@ -103,7 +118,7 @@ impl FilteredSandbox {
         let network_policy =
             NetworkPolicy::new(network, reach.device.as_ref(), sockets.clone().unwrap_or_default());
         let (supervisor, _running) =
-            Supervisor::start(folder, network_policy, FilePolicy::new(folder, reach, replacements))?;
+            Supervisor::start(folder, network_policy, FilePolicy::new(folder, reach, replacements, homes))?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let ping =
             reach.device.as_ref().map(|device| Redirect { shown: SocketAddr::new(device.address, 0), local });
@@ -154,17 +169,13 @@ impl FilterPlan {
     /// Restricts this thread, which has to become the program, and hands the filter's listener to the supervisor.
     pub(super) fn enforce(&self, folder: &Path, command: &mut Command) -> io::Result<()> {
         if self.has_library {
-            let given =
-                command.get_envs().find(|(name, _)| *name == PRELOAD_VARIABLE).and_then(|(_, value)| value);
-            let mut libraries = given
-                .map(ToOwned::to_owned)
-                .or_else(|| std::env::var_os(PRELOAD_VARIABLE))
-                .unwrap_or_default();
-            libraries.extend([
-                if libraries.is_empty() { "" } else { ":" }.as_ref(),
-                folder.join(LIBRARY_FILE).as_os_str(),
-            ]);
-            command.env(PRELOAD_VARIABLE, libraries);
+            add_library(command, folder.join(LIBRARY_FILE).as_os_str());
+        }
+        // A command that is kept from the settings of ssh has such a home already.
+        if let Some((home, library)) = &self.account
+            && std::env::var_os(HOME_VARIABLE).is_none()
+        {
+            add_library(command.env(HOME_VARIABLE, home), library.as_ref());
         }
 
         // Under the filter, sending the listener would itself wait for an answer. So another thread sends it.
@@ -178,6 +189,15 @@ impl FilterPlan {
         sender.send(listener).map_err(io::Error::other)?;
         step("reaching fencelab", courier.join().unwrap_or_else(|_| Err(io::ErrorKind::Interrupted.into())))
     }
+}
+
+/// Lets a command preload a library after those that it has.
+fn add_library(command: &mut Command, library: &OsStr) {
+    let given = command.get_envs().find(|(name, _)| *name == PRELOAD_VARIABLE).and_then(|(_, value)| value);
+    let mut libraries =
+        given.map(ToOwned::to_owned).or_else(|| std::env::var_os(PRELOAD_VARIABLE)).unwrap_or_default();
+    libraries.extend([if libraries.is_empty() { "" } else { ":" }.as_ref(), library]);
+    command.env(PRELOAD_VARIABLE, libraries);
 }
 
 /// Checks that this machine allows such a sandbox, or returns why not.

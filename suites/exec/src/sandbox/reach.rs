@@ -98,6 +98,10 @@ pub struct FixedDevice {
 impl FixedDevice {
     /// A device that has its standard ports on 127.0.0.1.
     pub const LOCAL: Self = Self { name: None, address: IpAddr::V4(Ipv4Addr::LOCALHOST) };
+
+    /// The address to which the name of a device leads if the program has the machine's network. With 127.0.0.1, the
+    /// other ports of the device would be those of the machine's own servers.
+    pub const ADDRESS_OF_NAME: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 254, 0, 1));
 }
 
 /// The ordinary files that a program may use.
@@ -106,7 +110,8 @@ pub enum FileReach {
     /// It reads and writes the user's files.
     #[default]
     Shared,
-    /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder.
+    /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder,
+    /// and to the hidden files of a private home.
     Private,
     /// It sees neither the user's home nor other secrets.
     Hidden(Box<SandboxLayout>),

@@ -1,7 +1,6 @@
 //! Cases in which an agent gets no word from its device, and so must not report a state.
 
 use fencelab_devices::fault::{Fault, FaultDirection, FaultKind, RequestKind};
-use fencelab_devices::spec::SandboxSpec;
 use fencelab_devices::{DeviceSpec, Power};
 use fencelab_exec::sandbox::agents;
 use fencelab_exec::{agent_sandbox, testability};
@@ -52,15 +51,8 @@ fn connect_failures(spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<(&'stati
         return failures;
     }
 
-    if agents::is_isolated() || agent_sandbox::check_support(&SandboxSpec::default()).is_ok() {
+    if agents::is_isolated() || agent_sandbox::check_support(&agent_sandbox::without_network()).is_ok() {
         failures.extend([("unknown-host", CallDetail::UnknownHost), ("no-route", CallDetail::NoRoute)]);
-    } else {
-        static WARNING: std::sync::Once = std::sync::Once::new();
-        WARNING.call_once(|| {
-            tracing::warn!(
-                "an unknown host and a missing route are not tested, because with --host-network they need user namespaces"
-            );
-        });
     }
     if protocol::is_stream(spec) && testability::sandbox_for(&subject.agent, spec).is_none() {
         failures.push(("connect-timeout", CallDetail::ConnectTimeout));

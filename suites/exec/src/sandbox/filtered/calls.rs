@@ -16,8 +16,8 @@ pub(super) const ARCHITECTURE: Option<u32> = if cfg!(target_arch = "x86_64") {
 /// The flags with which an open may change a file.
 pub(super) const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 
-/// The flags with which programs such as stty open a terminal only to change its settings.
-const TERMINAL_FLAGS: i32 = libc::O_NONBLOCK | libc::O_NOCTTY;
+/// The flags with which an open cannot give access to a pipe or a terminal.
+const LOOKING_FLAGS: i32 = libc::O_DIRECTORY | libc::O_PATH;
 
 /// The calls of the x32 ABI have the same architecture, and numbers from here on.
 const FIRST_FOREIGN_CALL: u32 = 0x4000_0000;
@@ -25,6 +25,22 @@ const FIRST_FOREIGN_CALL: u32 = 0x4000_0000;
 const NEW_CALLS: [c_long; 4] = [452, 463, 466, 469];
 /// With those, these are the calls that would get past the filter. Programs fall back to older ones.
 const MISSING_CALLS: [c_long; 2] = [libc::SYS_io_uring_setup, libc::SYS_openat2];
+/// The calls for the queues, semaphores and shared memory that an IPC namespace would keep apart from the machine's.
+const IPC_CALLS: [c_long; 13] = [
+    libc::SYS_mq_open,
+    libc::SYS_mq_unlink,
+    libc::SYS_msgctl,
+    libc::SYS_msgget,
+    libc::SYS_msgrcv,
+    libc::SYS_msgsnd,
+    libc::SYS_semctl,
+    libc::SYS_semget,
+    libc::SYS_semop,
+    libc::SYS_semtimedop,
+    libc::SYS_shmat,
+    libc::SYS_shmctl,
+    libc::SYS_shmget,
+];
 const SOCKET_CALLS: [c_long; 5] =
     [libc::SYS_bind, libc::SYS_connect, libc::SYS_listen, libc::SYS_sendmmsg, libc::SYS_sendmsg];
 /// The families of sockets whose addresses the supervisor understands.
@@ -127,8 +143,6 @@ pub(super) fn path_arguments() -> impl Iterator<Item = &'static PathArgument> {
 pub(super) struct AskedCalls {
     /// Also a send without an address, which may hold a question for DNS.
     pub(super) every_send: bool,
-    /// Also an open for reading, whose file may have to be replaced.
-    pub(super) every_open: bool,
     /// The calls that change files without opening them.
     pub(super) changes: bool,
     pub(super) allows_every_family: bool,
@@ -155,9 +169,8 @@ impl AskedCalls {
     /// Returns the instructions for each call. All their paths end the filter.
     fn rules(self) -> Vec<(c_long, Vec<Instruction>)> {
         let mut rules = Vec::from(SOCKET_CALLS.map(|call| (call, vec![ASK])));
-        rules.extend(
-            NEW_CALLS.into_iter().chain(MISSING_CALLS).map(|call| (call, vec![refuse(libc::ENOSYS)])),
-        );
+        let missing = NEW_CALLS.into_iter().chain(MISSING_CALLS).chain(IPC_CALLS);
+        rules.extend(missing.map(|call| (call, vec![refuse(libc::ENOSYS)])));
 
         let unless_without_address = vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK];
         rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { unless_without_address }));
@@ -170,25 +183,28 @@ impl AskedCalls {
 
         for argument in path_arguments() {
             if argument.usage == PathUse::Open {
-                rules.push((argument.call, self.rule_for_open(argument.position)));
+                rules.push((argument.call, rule_for_open(argument.position)));
             } else if self.changes || argument.usage == PathUse::MakeNode {
                 rules.push((argument.call, vec![ASK]));
             }
         }
         rules
     }
+}
 
-    fn rule_for_open(self, path: usize) -> Vec<Instruction> {
+/// An open for reading is asked about too, because Landlock tells neither a named pipe from a file beside it, nor a
+/// program's own pseudo-terminal from another.
+fn rule_for_open(path: usize) -> Vec<Instruction> {
+    vec![
         // The virtual clock opens its bell before each wait.
-        let mut rule =
-            vec![load_argument(path + 2), bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 0, 1), ALLOW];
-        if !self.every_open {
-            let flags = (WRITING_FLAGS | TERMINAL_FLAGS) as u32;
-            rule.extend([load_argument(path + 1), bpf::jump_if_any_bit(flags, 1, 0), ALLOW]);
-        }
-        rule.push(ASK);
-        rule
-    }
+        load_argument(path + 2),
+        bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 3, 0),
+        load_argument(path + 1),
+        bpf::jump_if_any_bit(WRITING_FLAGS as u32, 2, 0),
+        bpf::jump_if_any_bit(LOOKING_FLAGS as u32, 0, 1),
+        ALLOW,
+        ASK,
+    ]
 }
 
 /// Loads the lower half of an argument. Both processors store that half first.

@@ -14,6 +14,7 @@ use nix::libc;
 use super::caller::Caller;
 use super::calls::{self, PathArgument, PathUse, WRITING_FLAGS};
 use super::listener::{Answer, Question};
+use super::private_home::PrivateHomes;
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
 use crate::sandbox::reach::DEVICES;
 use crate::sandbox::{BlockedAttempts, FileReach, Reach, channels};
@@ -35,10 +36,11 @@ pub(super) struct FilePolicy {
     is_read_only: bool,
     /// The temporary folder of this program, in which everything is allowed.
     own_folder: PathBuf,
+    homes: PrivateHomes,
     allowed: BTreeSet<PathBuf>,
     /// Each file that is opened in the place of another, with the given and the real path of that place.
     replacements: Vec<(PathBuf, [PathBuf; 2])>,
-    /// The names of those places. They spare nearly every open for reading a look at the file system.
+    /// The names of those places. They spare nearly every open for reading the search for its real path.
     replaced_names: BTreeSet<OsString>,
     /// The sockets and pipes that the programs are making, and those that they have made.
     announced_channels: Vec<PathBuf>,
@@ -46,7 +48,12 @@ pub(super) struct FilePolicy {
 }
 
 impl FilePolicy {
-    pub(super) fn new(folder: &Path, reach: &Reach, replacements: Vec<(PathBuf, PathBuf)>) -> Self {
+    pub(super) fn new(
+        folder: &Path,
+        reach: &Reach,
+        replacements: Vec<(PathBuf, PathBuf)>,
+        homes: PrivateHomes,
+    ) -> Self {
         let replacements =
             Vec::from_iter(replacements.into_iter().map(|(file, place)| (file, [real_path(&place), place])));
         let places = replacements.iter().flat_map(|(_, places)| places);
@@ -55,6 +62,7 @@ impl FilePolicy {
             blocked: BlockedAttempts::default(),
             is_read_only: matches!(reach.files, FileReach::Private),
             own_folder: channels::own_folder().unwrap_or_else(|| folder.to_owned()),
+            homes,
             allowed: reach.allowed_paths(),
             replaced_names: places.filter_map(|place| place.file_name()).map(Into::into).collect(),
             replacements,
@@ -89,16 +97,18 @@ impl FilePolicy {
             let number = given.file_name().and_then(|name| name.to_str()?.parse().ok());
             return self.change_open_file(caller, number.unwrap_or(folder));
         }
-        let flags = arguments[position + 1] as i32;
-        let is_plain_read = usage == PathUse::Open
-            && flags & WRITING_FLAGS == 0
-            && !given.starts_with(TERMINALS)
-            && !given.file_name().is_some_and(|name| self.replaced_names.contains(name));
-        if is_plain_read || is_for_descriptor {
+        if is_for_descriptor {
             return Answer::Allow;
         }
 
+        let flags = arguments[position + 1] as i32;
         let path = caller.locate(folder, &given);
+        if usage == PathUse::Open && flags & WRITING_FLAGS == 0 {
+            let is_ordinary = self.is_ordinary_read(&given, &path);
+            return if is_ordinary { Answer::Allow } else { self.open(caller, &path, flags) };
+        }
+
+        self.copy_into_home(&path);
         let exists = path.symlink_metadata().is_ok();
         match usage {
             PathUse::Open => self.open(caller, &path, flags),
@@ -108,6 +118,27 @@ impl FilePolicy {
             PathUse::Remove | PathUse::Change if !exists => Answer::Allow,
             PathUse::Create | PathUse::Remove | PathUse::Replace => self.change(real_entry(&path)),
             PathUse::Change | PathUse::ChangeOpenFile => self.change(real_path(&path)),
+        }
+    }
+
+    /// Returns whether an open for reading finds an ordinary file that is not replaced, or nothing.
+    fn is_ordinary_read(&self, given: &Path, path: &Path) -> bool {
+        if given.file_name().is_some_and(|name| self.replaced_names.contains(name)) {
+            return false;
+        }
+        // Landlock keeps a program from the descriptors of the processes outside.
+        given.as_os_str().as_encoded_bytes().starts_with(b"/proc/")
+            || !path.metadata().is_ok_and(|metadata| is_special(&metadata))
+    }
+
+    /// Makes a path writable, if it leads through a hidden entry of a private home.
+    fn copy_into_home(&self, path: &Path) {
+        if !self.is_read_only {
+            return;
+        }
+        for link in Vec::from_iter(path.ancestors()).into_iter().rev().filter(|it| it.is_symlink()) {
+            // If the link stays, it leads to a read-only file, and the change is reported as blocked.
+            let _ = self.homes.replace_link(&real_entry(link));
         }
     }
 
@@ -127,10 +158,8 @@ impl FilePolicy {
             return open_replacement(file, flags);
         }
         let metadata = match real.metadata() {
-            _ if flags & WRITING_FLAGS == 0 && real.parent() != Some(Path::new(TERMINALS)) => {
-                return Answer::Allow;
-            }
-            Ok(metadata) if !metadata.is_file() && !metadata.is_dir() => metadata,
+            Ok(metadata) if is_special(&metadata) => metadata,
+            _ if flags & WRITING_FLAGS == 0 => return Answer::Allow,
             Err(_) if flags & libc::O_CREAT == 0 => return Answer::Allow,
             _ => return self.change(real),
         };
@@ -166,6 +195,7 @@ impl FilePolicy {
         if path.symlink_metadata().is_ok() {
             return Answer::Allow;
         }
+        self.copy_into_home(path);
         let real = real_entry(path);
         self.announced_channels.extend((self.announced_channels.len() < ATTEMPT_LIMIT).then(|| real.clone()));
         self.change(real)
@@ -206,6 +236,7 @@ impl FilePolicy {
     }
 
     fn change(&mut self, real: PathBuf) -> Answer {
+        let real = self.homes.read_only_original(&real).unwrap_or(real);
         let is_semaphore = real.as_os_str().as_encoded_bytes().starts_with(SEMAPHORES.as_bytes());
         let is_terminal = real.starts_with(TERMINALS);
         if !self.is_read_only || real.starts_with(&self.own_folder) || is_semaphore || is_terminal {
@@ -229,6 +260,11 @@ fn open_replacement(file: &Path, flags: i32) -> Answer {
         Ok(file) => Answer::Open(file, flags),
         Err(error) => Answer::Refuse(error.raw_os_error().map_or(Errno::EIO, Errno::from_raw)),
     }
+}
+
+/// Returns whether a file is a socket, a named pipe or a device file.
+fn is_special(metadata: &Metadata) -> bool {
+    !metadata.is_file() && !metadata.is_dir()
 }
 
 fn identity(metadata: &Metadata) -> FileIdentity {

@@ -52,7 +52,7 @@ impl NetworkPolicy {
         Self {
             reach,
             sockets,
-            device: addresses.filter(|address| !address.is_loopback()).collect(),
+            device: addresses.filter(|it| !it.is_loopback() || *it == FixedDevice::ADDRESS_OF_NAME).collect(),
             own_sockets: BTreeSet::new(),
             open_ports: BTreeSet::new(),
             misled: BTreeMap::new(),
@@ -228,7 +228,11 @@ impl NetworkPolicy {
         content: Option<[u64; 2]>,
     ) -> io::Result<()> {
         match content {
-            _ if self.is_real_device(peer) => self.note(OtherHost::RealDevice(peer)),
+            _ if self.is_real_device(peer) => {
+                let is_recorded = self.sockets.redirects().iter().any(|it| it.shown.port() == peer.port());
+                let attempt = if is_recorded { OtherHost::RealDevice } else { OtherHost::OtherPort };
+                self.note(attempt(peer.port()));
+            }
             Some([address, length]) if peer.port() == DNS_PORT => {
                 if let Some(name) = asked_name(&caller.read(address, length.min(QUERY_BYTES))?) {
                     self.note(OtherHost::Name(name));

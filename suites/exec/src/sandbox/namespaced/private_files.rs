@@ -111,8 +111,9 @@ impl ViewBuilder<'_> {
             (true, true) if may_write && folder.parent().is_some() => self.rebuild(folder),
             _ => Ok(()),
         };
-        // Any other folder may as well stay read-only.
-        if Path::new(&self.files.current).starts_with(folder) {
+        // Any other folder stays complete, and read-only.
+        let mut needed = self.files.usual.iter().chain([&self.files.current]);
+        if needed.any(|path| Path::new(path).starts_with(folder)) {
             step(folder.display(), result)
         } else {
             Ok(())
@@ -142,13 +143,23 @@ impl ViewBuilder<'_> {
 
     fn rebuild(&mut self, folder: &Path) -> io::Result<()> {
         let layer = self.new_layer()?;
-        for entry in fs::read_dir(folder)?.flatten() {
-            // An entry that is gone by now, or that the user cannot look at, is left out.
-            let _ = copy_entry(&entry.path(), &layer.join(entry.file_name()));
-        }
+        copy_entries(folder, &layer)?;
         copy_rights(folder, &layer)?;
         Ok(bind(&layer, folder)?)
     }
+}
+
+fn copy_entries(folder: &Path, layer: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let (original, copy) = (entry.path(), layer.join(entry.file_name()));
+        let result = copy_entry(&original, &copy);
+        // The command could not use an entry either that is gone by now, or that the user cannot look at.
+        if result.is_err() && original.symlink_metadata().is_ok() {
+            return step(format_args!("copying {}", original.display()), result);
+        }
+    }
+    Ok(())
 }
 
 fn copy_entry(original: &Path, copy: &Path) -> io::Result<()> {
@@ -183,4 +194,19 @@ fn open_path(path: &Path) -> io::Result<File> {
 
 fn handle_path(handle: &File) -> PathBuf {
     format!("/proc/self/fd/{}", handle.as_raw_fd()).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_that_cannot_be_copied_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        symlink("elsewhere", folder.path().join("settings")).unwrap();
+
+        let error = copy_entries(folder.path(), &folder.path().join("no-layer")).unwrap_err();
+
+        assert!(error.to_string().contains("/settings"), "{error}");
+    }
 }

@@ -1,0 +1,85 @@
+//! Repeats the calls for files that a signal has interrupted while they waited for the filter.
+//!
+//! Until fencelab has taken the question, a handler without `SA_RESTART` makes such a call fail with `EINTR`, which no
+//! program expects of an ordinary file. The call has done nothing by then.
+//!
+//! The mode of open(2) is an optional argument. Both processors pass it in the same register as a fixed one.
+
+use core::ffi::{c_char, c_int, c_long, c_uint, c_void};
+use core::mem::transmute;
+use core::ptr::null_mut;
+use core::sync::atomic::AtomicPtr;
+use core::sync::atomic::Ordering::Relaxed;
+
+use super::{RTLD_NEXT, dlsym};
+
+const AT_FDCWD: c_int = -100;
+const EINTR: c_int = 4;
+/// Older versions of the C library have no function for this call.
+const SYS_STATX: c_long = if cfg!(target_arch = "x86_64") { 332 } else { 291 };
+const STATX_TYPE: c_long = 1;
+const S_IFMT: u16 = 0o170_000;
+const S_IFIFO: u16 = 0o010_000;
+const S_IFCHR: u16 = 0o020_000;
+
+type Text = *const c_char;
+type Stream = *mut c_void;
+
+unsafe extern "C" {
+    safe fn __errno_location() -> *mut c_int;
+    fn syscall(number: c_long, ...) -> c_long;
+}
+
+/// Returns whether a call that has failed is to be repeated. Opening a named pipe or a terminal may really wait, and a
+/// program may end that with an alarm.
+unsafe fn should_repeat(folder: c_int, path: Text) -> bool {
+    /// The position of `stx_mode` in a `struct statx`, in units of its own size.
+    const MODE: usize = 14;
+    let mut status = [0_u16; 128];
+    // SAFETY: each thread has an `errno`, and the buffer has the size of a `struct statx`.
+    unsafe {
+        if __errno_location().read() != EINTR {
+            return false;
+        }
+        syscall(SYS_STATX, c_long::from(folder), path, 0 as c_long, STATX_TYPE, status.as_mut_ptr());
+        __errno_location().write(EINTR);
+    }
+    !matches!(status[MODE] & S_IFMT, S_IFIFO | S_IFCHR)
+}
+
+/// Defines functions that repeat their originals. Each has its result for a failure, and the place of its file.
+macro_rules! repeating {
+    ($(
+        $symbol:literal $name:ident($($argument:ident: $kind:ty),*) -> $result:ty = $failure:expr, $folder:expr, $path:expr;
+    )*) => {$(
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
+            // SAFETY: the caller's promise.
+            unsafe {
+                loop {
+                    let result = original!($symbol($($argument => $kind),*) -> $result);
+                    if result != $failure || !should_repeat($folder, $path) {
+                        return result;
+                    }
+                }
+            }
+        }
+    )*};
+}
+
+repeating! {
+    c"open" open(path: Text, flags: c_int, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
+    c"open64" open64(path: Text, flags: c_int, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
+    c"__open_2" __open_2(path: Text, flags: c_int) -> c_int = -1, AT_FDCWD, path;
+    c"__open64_2" __open64_2(path: Text, flags: c_int) -> c_int = -1, AT_FDCWD, path;
+    c"openat" openat(folder: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int = -1, folder, path;
+    c"openat64" openat64(folder: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int = -1, folder, path;
+    c"fopen" fopen(path: Text, mode: Text) -> Stream = null_mut(), AT_FDCWD, path;
+    c"fopen64" fopen64(path: Text, mode: Text) -> Stream = null_mut(), AT_FDCWD, path;
+    c"mkdir" mkdir(path: Text, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
+    c"rmdir" rmdir(path: Text) -> c_int = -1, AT_FDCWD, path;
+    c"unlink" unlink(path: Text) -> c_int = -1, AT_FDCWD, path;
+    c"unlinkat" unlinkat(folder: c_int, path: Text, flags: c_int) -> c_int = -1, folder, path;
+    c"rename" rename(path: Text, new_path: Text) -> c_int = -1, AT_FDCWD, path;
+    c"chmod" chmod(path: Text, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
+}
