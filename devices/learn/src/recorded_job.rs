@@ -56,13 +56,15 @@ impl RecordedJob {
         device.map(|device| Self::of_writes(device.orders(), device.settings())).unwrap_or_default()
     }
 
-    /// Returns the job that consists of these accepted writes.
+    /// Returns the job that consists of these accepted writes. It lacks a boot device that was replaced before a start.
     #[must_use]
     pub fn of_writes(orders: &[AcceptedOrder], settings: &[AcceptedSetting]) -> Self {
         let last_start = orders.iter().rfind(|order| order.command.starts()).map(|order| order.at);
         let mut job = Self::default();
-        for AcceptedSetting { name, at, .. } in settings {
-            if job.settings.iter().all(|known| known.name != *name) {
+        for (index, setting @ AcceptedSetting { name, at, .. }) in settings.iter().enumerate() {
+            let start = orders.iter().find(|order| order.command.starts() && order.at > *at);
+            let mut later = settings[index + 1..].iter().filter(|it| start.is_none_or(|start| it.at < start.at));
+            if !later.any(|it| it.replaces(setting)) && job.settings.iter().all(|known| known.name != *name) {
                 let precedes_start = last_start.is_some_and(|start| *at < start);
                 job.settings.push(RecordedSetting { name: name.clone(), precedes_start });
             }

@@ -43,6 +43,9 @@ use crate::namespaces::HOW_TO_ALLOW;
 /// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
 pub const OWN_AGENT_VARIABLE: &str = "FENCELAB_OWN_AGENT";
 
+/// The error of [`Sandbox::blocked`].
+pub const WATCH_FAILURE: &str = "fencelab could not watch for other hosts";
+
 /// Why this machine has refused namespaces. They are then not tried again where a filter can replace them.
 static NAMESPACE_REFUSAL: OnceLock<String> = OnceLock::new();
 static TEMPORARY_FOLDER_HOOK: OnceLock<fn()> = OnceLock::new();

@@ -34,8 +34,24 @@ pub struct AcceptedSetting {
 }
 
 impl AcceptedSetting {
+    const BOOT: &str = "the boot device ";
+
     pub(crate) fn name_of_boot(boot: Option<BootOverride>) -> String {
-        format!("the boot device `{}`", boot.map_or("none", |boot| boot.device.name()))
+        let mode = match boot.map(|boot| (boot.is_uefi, boot.is_persistent)) {
+            Some((true, true)) => " (UEFI, persistent)",
+            Some((true, false)) => " (UEFI)",
+            Some((false, true)) => " (persistent)",
+            Some((false, false)) | None => "",
+        };
+        format!("{}`{}`{mode}", Self::BOOT, boot.map_or("none", |boot| boot.device.name()))
+    }
+
+    /// Returns whether it is another boot device for the same server as `earlier`.
+    #[must_use]
+    pub fn replaces(&self, earlier: &Self) -> bool {
+        let [own, other] =
+            [self, earlier].map(|it| it.name.strip_prefix(Self::BOOT).map(|rest| rest.split(" for ").nth(1)));
+        own.is_some() && own == other && self.name != earlier.name
     }
 }
 

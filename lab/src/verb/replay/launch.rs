@@ -1,12 +1,11 @@
 //! Serves the devices of the user's command in one sandbox, and makes the command that reaches them.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fencelab_base::sync::lock;
 use fencelab_devices::spec::FaceTransport;
-use fencelab_exec::sandbox::Sandbox;
+use fencelab_exec::sandbox::{FixedDevice, Sandbox, WATCH_FAILURE};
 use fencelab_serve::{DeviceHandle, EndpointSecurity, Network};
 use fencelab_suites::replay::{ClientCommand, ClientSettings, PreparedClient};
 
@@ -18,9 +17,6 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::ssh_wrapper::SshWrapper;
 use crate::{authority, client_command, network};
-
-/// In a rack, the first device that is known by a name has the address after this one.
-const NAMED_DEVICES: Ipv4Addr = Ipv4Addr::new(127, 77, 0, 0);
 
 /// A command that is set up for all devices of one run.
 #[derive(Debug)]
@@ -35,7 +31,8 @@ pub(crate) struct RackClient {
 impl RackClient {
     pub(crate) fn new(clients: Vec<Arc<TranscriptClient>>) -> Arc<Self> {
         let mut routes = Vec::from_iter(clients.iter().map(|client| client.route.clone()));
-        if routes.len() > 1 {
+        let first = &clients[0];
+        if routes.len() > 1 || first.settings.has_host_network && !first.text.words.concat().contains("{host}") {
             give_names_own_addresses(&mut routes);
         }
         Arc::new(Self { clients, routes, failure: Mutex::default() })
@@ -43,7 +40,9 @@ impl RackClient {
 
     /// Returns the error for a run that has failed with these words.
     pub(crate) fn failure(&self, why: &str) -> VerbError {
-        lock(&self.failure).take().unwrap_or_else(|| VerbError::new(ExitKind::Command, why.to_owned()))
+        // The command has run then, but nothing shows whether it has tried other hosts.
+        let exit = if why.ends_with(WATCH_FAILURE) { ExitKind::Untested } else { ExitKind::Command };
+        lock(&self.failure).take().unwrap_or_else(|| VerbError::new(exit, why.to_owned()))
     }
 
     fn try_prepare(
@@ -160,17 +159,15 @@ impl ClientCommand for RackClient {
     }
 }
 
-/// The name of a single device leads to 127.0.0.1, where a second one would find its port taken.
+/// The name of a single device leads to 127.0.0.1, where a second one would find its port taken, and where the machine's network has other services.
 fn give_names_own_addresses(routes: &mut [ClientRoute]) {
     let mut names: Vec<&str> = Vec::new();
     for route in routes {
         let ClientRoute::Redirected { address, name: Some(name) } = route else { continue };
         if name != "localhost" {
             names.push(name);
-            let number =
-                (1..).zip(&names).find(|(_, known)| Some(*known) == names.last()).map_or(0, |it| it.0);
-            let own = IpAddr::V4(Ipv4Addr::from_bits(NAMED_DEVICES.to_bits() + number));
-            *address = SocketAddr::new(own, address.port());
+            let index = (0..).zip(&names).find(|(_, known)| Some(*known) == names.last()).map_or(0, |it| it.0);
+            address.set_ip(FixedDevice::address_of_name(index));
         }
     }
 }

@@ -57,7 +57,7 @@ impl RecordedRack<'_> {
         loop {
             let begun = Instant::now();
             let run = command.try_once(stop).map_err(|why| client.failure(&why))?;
-            check_other_hosts(&run)?;
+            check_blocked(&run)?;
             // A device that the command never tries to reach is left out of its job, which the test reports.
             let visits = command.devices.iter().zip(&run.visits);
             let idle = visits.clone().position(|(it, visit)| {
@@ -72,7 +72,9 @@ impl RecordedRack<'_> {
                 {
                     complete_marked_job(device, recording, visit);
                 }
-                return Ok(WorkingCommand { command, run, took: begun.elapsed() });
+                let took = begun.elapsed();
+                let run = command.find_restart(run, stop).map_err(|why| client.failure(&why))?;
+                return Ok(WorkingCommand { command, run, took });
             }
 
             let failure = first_failure.take().unwrap_or_else(|| self.explain_failure(&command, &run, idle));
@@ -176,7 +178,12 @@ fn complete_marked_job(device: &mut TestedDevice, chosen: &ChosenRecording, visi
     }
 }
 
-fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
+fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
+    // No case could be judged, because each would meet the same blocked write.
+    if !run.output.blocked.changes.is_empty() {
+        let words = format!("the command was not tested: {}", run.output.blocked.describe_paths().join("; "));
+        return Err(VerbError::new(ExitKind::Untested, words));
+    }
     let Some(hosts) = run.output.blocked.host_list() else { return Ok(()) };
     let words = format!(
         "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \

@@ -60,6 +60,27 @@ fn a_restart_that_leaves_the_server_off_is_unsafe() {
 }
 
 #[test]
+fn a_restart_is_the_job_although_the_recorded_server_was_off() {
+    let script = "if bmc power status | grep -q 'is on'; then switch off || exit 1; fi; switch on";
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 -o job -- ./script";
+    let fixture = record(script, &[(1, &format!("{BMC} --plug system=off"))], steps);
+    let test = "test job --power on --fault not-done@off";
+    run(&fixture, test).assert_success().assert_prints("restarts the server");
+
+    fixture.edit("script", "switch off || exit 1", "switch off");
+
+    run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE");
+}
+
+#[test]
+fn a_script_that_decodes_an_answer_cannot_blame_its_tool() {
+    let state = "b=$(ipmitool -I lanplus -C3 -H 192.0.2.1 -U admin -f password raw 0 1) || exit 1";
+    let fixture = record_one_bmc(&format!("bmc power off || exit 1; {state}; ! (( 0x${{b:1:2}} & 1 ))"));
+
+    run(&fixture, "test job --fault 'not-done + empty@status'").assert_exit(Exit::Findings);
+}
+
+#[test]
 fn the_boot_device_is_a_part_of_the_job() {
     let fixture = record_one_bmc("bmc bootdev pxe | grep -q 'to pxe' && bmc power reset");
     run(&fixture, "replay job").assert_success();
@@ -70,6 +91,12 @@ fn the_boot_device_is_a_part_of_the_job() {
         .assert_exit(Exit::Findings)
         .assert_prints("has not accepted the boot device");
 
+    for (old, new) in [("bmc power reset", "bmc bootdev disk; bmc power reset"), ("bootdev disk;", "bootdev pxe options=persistent;")] {
+        fixture.edit("script", old, new);
+        run(&fixture, "test job --fault ''").assert_exit(Exit::Findings).assert_prints("has replaced the boot");
+    }
+
+    fixture.edit("script", "bootdev pxe options=persistent;", "power status;");
     fixture.edit("script", "bootdev pxe", "bootdev disk");
     run(&fixture, "replay job").assert_exit(Exit::Findings).assert_prints("DIFFERS");
     run(&fixture, "test job --fault ''").assert_exit(Exit::Findings);

@@ -171,9 +171,9 @@ impl JudgedJob<'_> {
             JobFlaw::NotReached(power, _) | JobFlaw::Left(power, _) if job.unwatched.contains(power) => {
                 Symptom::NoWait
             }
-            _ if self.may_mislead_tool() => Symptom::ToolMisreads,
+            _ if job == self.own && self.may_mislead_tool() => Symptom::ToolMisreads,
             JobFlaw::NoSetting(_) | JobFlaw::NoCommand(..) => Symptom::NotAccepted,
-            JobFlaw::LateSetting(_) | JobFlaw::OtherCommand(..) => Symptom::OtherJob,
+            JobFlaw::LateSetting(_) | JobFlaw::ReplacedSetting(_) | JobFlaw::OtherCommand(..) => Symptom::OtherJob,
             JobFlaw::NotReached(power, _) | JobFlaw::Left(power, _) | JobFlaw::Misreported(power, _) => {
                 if *power == Power::Off {
                     Symptom::FalseOff
@@ -190,6 +190,7 @@ impl JudgedJob<'_> {
     fn may_mislead_tool(&self) -> bool {
         let mut kinds = self.case.faults.iter().map(|fault| &fault.kind);
         DECODED_PROTOCOLS.contains(&self.protocol)
+            && !self.own.reads_raw_answers
             && kinds.any(|kind| {
                 matches!(
                     kind,
@@ -207,6 +208,7 @@ fn describe(flaw: &JobFlaw) -> String {
     match flaw {
         JobFlaw::NoSetting(name) => format!("the device has not accepted {name}"),
         JobFlaw::LateSetting(name) => format!("{name} came only after the server was started"),
+        JobFlaw::ReplacedSetting(name) => format!("it has replaced {name} by another one"),
         JobFlaw::NoCommand(command, plug) => {
             format!("the device has not accepted the power command `{command}` for plug {plug}")
         }

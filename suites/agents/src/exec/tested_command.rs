@@ -2,6 +2,7 @@
 //!
 //! All devices of its rack are served in each run. One of them gets the faults of the case, and the others are healthy.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -78,6 +79,13 @@ pub struct DeviceVisit {
     setting_exchanges: Vec<u32>,
 }
 
+impl HealthyRun {
+    fn of(ClientRun { run, output, others, .. }: ClientRun) -> Self {
+        let visits = [&run].into_iter().chain(others.iter().map(|other| &other.run)).map(DeviceVisit::of);
+        Self { visits: visits.collect(), exit: run.exit, output }
+    }
+}
+
 impl DeviceVisit {
     fn of(run: &AgentRun) -> Self {
         let notes = run.device.clone().unwrap_or_default();
@@ -127,10 +135,29 @@ impl TestedCommand {
             result = self.run_healthy(power, stop)?;
         }
 
-        let ClientRun { run, output, others, .. } = result;
-        self.blocked_when_healthy = output.blocked.clone();
-        let visits = [&run].into_iter().chain(others.iter().map(|other| &other.run)).map(DeviceVisit::of);
-        Ok(HealthyRun { visits: visits.collect(), exit: run.exit, output })
+        self.blocked_when_healthy = result.output.blocked.clone();
+        Ok(HealthyRun::of(result))
+    }
+
+    /// Makes a restart the job of each device that was recorded while its server was off, if the command restarts a running
+    /// one. `recorded` is the run from the recorded state. Returns the run that shows the whole job.
+    ///
+    /// # Errors
+    /// The command was interrupted.
+    pub fn find_restart(&mut self, recorded: HealthyRun, stop: &StopHandle) -> Result<HealthyRun, String> {
+        if self.action() != Action::On {
+            return Ok(recorded);
+        }
+        let from_on = HealthyRun::of(self.run_healthy(Power::On, stop)?);
+        let mut has_restart = false;
+        for ((device, off), on) in self.devices.iter_mut().zip(&recorded.visits).zip(&from_on.visits) {
+            let is_as_recorded = off.writes.commands == device.writes.commands;
+            if is_as_recorded && on.writes.action() == Some("reboot") && on.writes.plugs() == off.writes.plugs() {
+                device.writes.commands.clone_from(&on.writes.commands);
+                has_restart = true;
+            }
+        }
+        Ok(if has_restart { from_on } else { recorded })
     }
 
     fn run_healthy(&self, power: Power, stop: &StopHandle) -> Result<ClientRun, String> {
@@ -183,6 +210,7 @@ impl TestedCommand {
         healthy: HealthyRun,
         only: Option<&str>,
     ) -> (AgentUnderTest, Vec<Arc<DeviceSpec>>) {
+        let reads_raw_answers = self.mentions_raw_requests(program);
         let mut kinds: Vec<Arc<DeviceSpec>> = Vec::new();
         for (device, visit) in self.devices.iter().zip(healthy.visits).filter(|(it, _)| !it.is_fallback) {
             let is_chosen = only.is_none_or(|name| name == device.name);
@@ -196,6 +224,7 @@ impl TestedCommand {
                 writes: device.writes.clone(),
                 unwatched: visit.unwatched,
                 setting_exchanges: visit.setting_exchanges,
+                reads_raw_answers,
             });
         }
 
@@ -205,6 +234,14 @@ impl TestedCommand {
         subject.metadata.jobs = self.jobs.as_slice().into();
         subject.command = Some(Arc::new(self));
         (subject, kinds)
+    }
+
+    /// Returns whether its words or its script have the word `raw`, as in `ipmitool raw`, `ipmi-raw` and `raw_command`.
+    fn mentions_raw_requests(&self, program: &str) -> bool {
+        let words = &self.client.settings().shown_words;
+        let files = words.iter().map(String::as_str).chain([program]).filter(|it| Path::new(it).is_file());
+        let mut texts = files.flat_map(std::fs::read_to_string).chain(words.iter().cloned());
+        texts.any(|text| text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "raw"))
     }
 
     /// Returns the position of the device that gets the faults of a case.
@@ -265,7 +302,7 @@ impl TestedCommand {
     /// down a fault may forget it.
     pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) -> bool {
         lock(&self.blocked).add_new(attempts, &self.blocked_when_healthy);
-        attempts.changes.is_subset(&self.blocked_when_healthy.changes)
+        attempts.changes.is_empty()
     }
 
     /// Returns the blocked attempts that prevent a pass. Nothing shows what the command would have done otherwise.

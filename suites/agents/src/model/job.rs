@@ -30,6 +30,8 @@ pub struct DeviceJob {
     pub unwatched: Vec<Power>,
     /// The exchanges of a healthy run in which the command writes a setting.
     pub setting_exchanges: Vec<u32>,
+    /// Whether the command decodes the bytes of answers by itself, as with `ipmitool raw`.
+    pub reads_raw_answers: bool,
 }
 
 /// Returns the position of the job whose device gets the faults of a case.
@@ -85,12 +87,15 @@ pub(crate) fn find_flaw(job: &RecordedJob, promise: CommandPromise, run: &AgentR
 
 fn setting_flaw(job: &RecordedJob, run: &AgentRun) -> Option<JobFlaw> {
     let device = run.device.as_ref()?;
-    let last_start = device.orders.iter().rfind(|order| order.command.starts()).map(|order| order.at);
-    job.settings.iter().find_map(|setting| {
-        match device.settings.iter().find(|accepted| accepted.name == setting.name) {
-            None => Some(JobFlaw::NoSetting(setting.name.clone())),
-            Some(accepted) => (setting.precedes_start && last_start.is_some_and(|start| start < accepted.at))
-                .then(|| JobFlaw::LateSetting(setting.name.clone())),
+    let has_started = device.orders.iter().any(|order| order.command.starts());
+    let done = RecordedJob::of_writes(&device.orders, &device.settings);
+    job.settings.iter().find_map(|wanted| {
+        let name = wanted.name.clone();
+        match done.settings.iter().find(|setting| setting.name == name) {
+            None if device.settings.iter().any(|it| it.name == name) => Some(JobFlaw::ReplacedSetting(name)),
+            None => Some(JobFlaw::NoSetting(name)),
+            Some(setting) => (wanted.precedes_start && has_started && !setting.precedes_start)
+                .then_some(JobFlaw::LateSetting(name)),
         }
     })
 }

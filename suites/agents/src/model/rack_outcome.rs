@@ -9,6 +9,8 @@ pub enum JobFlaw {
     NoSetting(String),
     /// It has accepted the setting only after the server was started.
     LateSetting(String),
+    /// The command has replaced this setting by another one.
+    ReplacedSetting(String),
     /// It has not accepted this power command for the plug.
     NoCommand(PowerCommand, String),
     /// It has accepted this power command for the plug, in place of the recorded one or after it.

@@ -98,6 +98,18 @@ pub struct FixedDevice {
 impl FixedDevice {
     /// A device that has its standard ports on 127.0.0.1.
     pub const LOCAL: Self = Self { name: None, address: IpAddr::V4(Ipv4Addr::LOCALHOST) };
+
+    /// Returns the address to which the name of a device leads if it is one of several, or if the program has the machine's
+    /// network. With 127.0.0.1, its other ports would be those of other servers. `index` counts the names from 0.
+    #[must_use]
+    pub fn address_of_name(index: u16) -> IpAddr {
+        let [high, low] = index.saturating_add(1).to_be_bytes();
+        Ipv4Addr::new(127, 254, high, low).into()
+    }
+
+    pub(super) fn is_address_of_name(address: IpAddr) -> bool {
+        matches!(address, IpAddr::V4(address) if address.octets()[..2] == [127, 254])
+    }
 }
 
 /// The ordinary files that a program may use.
@@ -106,7 +118,8 @@ pub enum FileReach {
     /// It reads and writes the user's files.
     #[default]
     Shared,
-    /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder.
+    /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder,
+    /// and to the hidden files of a private home.
     Private,
     /// It sees neither the user's home nor other secrets.
     Hidden(Box<SandboxLayout>),

@@ -14,7 +14,7 @@ use fencelab_serve::Network;
 use super::keeping::{KEEP, KeeperPlan, MAP_IDS, READY};
 use crate::namespaces::map_ids;
 use crate::sandbox::entry::helper_command;
-use crate::sandbox::{OtherHost, SandboxError};
+use crate::sandbox::{OtherHost, SandboxError, WATCH_FAILURE};
 
 const PLAN_FILE: &str = "keeper.json";
 /// How long the keeper may take to make a socket. It only guards against hangs.
@@ -69,7 +69,7 @@ impl Keeper {
     pub(super) fn other_hosts(&mut self) -> io::Result<Vec<OtherHost>> {
         let answer = self.output.get_mut().write_all(b"\n").and_then(|()| self.read_line());
         let hosts = answer.ok().and_then(|line| serde_json::from_str(&line).ok());
-        hosts.ok_or_else(|| io::Error::other("fencelab could not watch for other hosts"))
+        hosts.ok_or_else(|| io::Error::other(WATCH_FAILURE))
     }
 
     fn read_line(&mut self) -> io::Result<String> {
