@@ -78,7 +78,6 @@ impl ClientTrust {
     pub const LENIENT: &str = "# StrictHostKeyChecking no";
 }
 
-
 /// Whether a link carries datagrams or streams, with the settings for that kind.
 #[derive(Clone)]
 pub enum LinkKind {

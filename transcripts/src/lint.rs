@@ -19,7 +19,6 @@ use crate::{
     encode, json, redact,
 };
 
-
 /// One problem in a transcript.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct LintFinding {

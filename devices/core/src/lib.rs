@@ -85,4 +85,3 @@ pub use protocol::storage::{ReservationsFace, SbdFace};
 pub use shape::SiteVariation;
 pub use shell::ShellVariables;
 pub use spec::{ConsoleCarrier, DeviceLabels, DeviceSpec};
-

@@ -63,7 +63,8 @@ impl RecordedJob {
         let mut job = Self::default();
         for (index, setting @ AcceptedSetting { name, at, .. }) in settings.iter().enumerate() {
             let start = orders.iter().find(|order| order.command.starts() && order.at > *at);
-            let mut later = settings[index + 1..].iter().filter(|it| start.is_none_or(|start| it.at < start.at));
+            let mut later =
+                settings[index + 1..].iter().filter(|it| start.is_none_or(|start| it.at < start.at));
             if !later.any(|it| it.replaces(setting)) && job.settings.iter().all(|known| known.name != *name) {
                 let precedes_start = last_start.is_some_and(|start| *at < start);
                 job.settings.push(RecordedSetting { name: name.clone(), precedes_start });

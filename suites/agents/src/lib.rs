@@ -62,7 +62,6 @@ pub use runner::{
 };
 pub use search::plan::{Plan, RunProgress};
 
-
 // Compiles the examples of the READMEs. They are all here, because each crate with doctests links a program for them.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

@@ -32,7 +32,9 @@ impl RackClient {
     pub(crate) fn new(clients: Vec<Arc<TranscriptClient>>) -> Arc<Self> {
         let mut routes = Vec::from_iter(clients.iter().map(|client| client.route.clone()));
         let first = &clients[0];
-        if routes.len() > 1 || first.settings.has_host_network && !first.text.words.concat().contains("{host}") {
+        if routes.len() > 1
+            || first.settings.has_host_network && !first.text.words.concat().contains("{host}")
+        {
             give_names_own_addresses(&mut routes);
         }
         Arc::new(Self { clients, routes, failure: Mutex::default() })
@@ -166,7 +168,8 @@ fn give_names_own_addresses(routes: &mut [ClientRoute]) {
         let ClientRoute::Redirected { address, name: Some(name) } = route else { continue };
         if name != "localhost" {
             names.push(name);
-            let index = (0..).zip(&names).find(|(_, known)| Some(*known) == names.last()).map_or(0, |it| it.0);
+            let index =
+                (0..).zip(&names).find(|(_, known)| Some(*known) == names.last()).map_or(0, |it| it.0);
             address.set_ip(FixedDevice::address_of_name(index));
         }
     }

@@ -91,9 +91,14 @@ fn the_boot_device_is_a_part_of_the_job() {
         .assert_exit(Exit::Findings)
         .assert_prints("has not accepted the boot device");
 
-    for (old, new) in [("bmc power reset", "bmc bootdev disk; bmc power reset"), ("bootdev disk;", "bootdev pxe options=persistent;")] {
+    for (old, new) in [
+        ("bmc power reset", "bmc bootdev disk; bmc power reset"),
+        ("bootdev disk;", "bootdev pxe options=persistent;"),
+    ] {
         fixture.edit("script", old, new);
-        run(&fixture, "test job --fault ''").assert_exit(Exit::Findings).assert_prints("has replaced the boot");
+        run(&fixture, "test job --fault ''")
+            .assert_exit(Exit::Findings)
+            .assert_prints("has replaced the boot");
     }
 
     fixture.edit("script", "bootdev pxe options=persistent;", "power status;");

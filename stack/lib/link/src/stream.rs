@@ -6,7 +6,6 @@ use fencelab_wire::{Secret, serial::Line};
 
 use crate::LinkError;
 
-
 /// The transport of a stream, with what is needed to open it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]

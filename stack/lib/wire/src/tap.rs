@@ -11,7 +11,6 @@ pub enum Direction {
     FromDevice,
 }
 
-
 /// An event that a listener has observed: a message, or the start or end of a session.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TapEvent {

@@ -152,7 +152,10 @@ impl TestedCommand {
         let mut has_restart = false;
         for ((device, off), on) in self.devices.iter_mut().zip(&recorded.visits).zip(&from_on.visits) {
             let is_as_recorded = off.writes.commands == device.writes.commands;
-            if is_as_recorded && on.writes.action() == Some("reboot") && on.writes.plugs() == off.writes.plugs() {
+            if is_as_recorded
+                && on.writes.action() == Some("reboot")
+                && on.writes.plugs() == off.writes.plugs()
+            {
                 device.writes.commands.clone_from(&on.writes.commands);
                 has_restart = true;
             }

@@ -54,7 +54,9 @@ impl NetworkPolicy {
         Self {
             reach,
             sockets,
-            device: addresses.filter(|it| !it.is_loopback() || FixedDevice::is_address_of_name(*it)).collect(),
+            device: addresses
+                .filter(|it| !it.is_loopback() || FixedDevice::is_address_of_name(*it))
+                .collect(),
             own_sockets: BTreeSet::new(),
             open_ports: BTreeSet::new(),
             misled: BTreeMap::new(),
