@@ -25,6 +25,9 @@ pub(crate) struct DirectedCase {
 }
 
 impl DirectedCase {
+    /// The kind of the cases in which one write of a command's job fails.
+    pub(crate) const ONE_WRITE: &str = "one write";
+
     /// Creates a case about how the agent is called, which hardly depends on the device.
     pub(crate) fn new(
         kind: &'static str,

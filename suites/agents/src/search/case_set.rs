@@ -30,6 +30,7 @@ use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::change::CaseChange;
 use crate::model::coverage::SetPart;
+use crate::model::directed_case::DirectedCase;
 use crate::model::property::Property;
 
 /// The number of starts, from the most revealing one, that get every value of each fault.
@@ -407,7 +408,7 @@ fn set_starts(space: &SearchSpace) -> Vec<SetStart> {
 /// The position of an entry in the set. The fields are compared in this order.
 #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
 struct EntryOrder {
-    /// False for the cases that are made for the one property of the search, so that they come first.
+    /// False for the cases that are made for the one property of the search or for one write of a job, so that they come first.
     is_undirected: bool,
     /// Its number among the entries of its kind.
     round: usize,
@@ -429,7 +430,7 @@ fn in_rounds(entries: Vec<SetEntry>, property: Option<Property>, space: &SearchS
         let turn = turns.entry((*round, entry.part)).or_default();
         *turn += 1;
         let order = EntryOrder {
-            is_undirected: index >= directed_count,
+            is_undirected: index >= directed_count && entry.kind != DirectedCase::ONE_WRITE,
             round: *round,
             turn: *turn,
             part: entry.part,

@@ -348,7 +348,9 @@ fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     add_variant(&|other| other.by_name = base.by_name);
     add_variant(&|other| other.seed = base.seed);
     for (at, fault) in case.faults.iter().enumerate() {
-        for simpler_fault in simpler_faults(fault) {
+        // A command without a wait fails at any delay, but real time cannot confirm that for a few milliseconds.
+        let keeps_time = |simpler: &Fault| !case.is_job || simpler.kind == fault.kind;
+        for simpler_fault in simpler_faults(fault).into_iter().filter(keeps_time) {
             add_variant(&|other| {
                 if let Some(slot) = other.faults.get_mut(at) {
                     slot.clone_from(&simpler_fault);

@@ -1,8 +1,8 @@
 //! The cases that are made for the job of a user's own command: each of its writes fails in turn, the server begins in
 //! the other state, and each further device of the rack fails.
 
+use fencelab_devices::PowerCommand;
 use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
-use fencelab_devices::{Power, PowerCommand};
 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::change::CaseChange;
@@ -29,8 +29,10 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
             .of_device(SetPart::Faults)
     };
 
-    let mut cases =
-        Vec::from_iter(faults.of_each_write(own).into_iter().map(|it| case("one write", usual, None, it)));
+    let mut cases = Vec::from_iter(
+        faults.of_each_write(own).into_iter().map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)),
+    );
+    cases.extend(faults.of_last_check(own).into_iter().map(|it| case("last check", usual, None, it)));
     let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
     for device in &space.further_devices {
@@ -56,15 +58,18 @@ impl<'a> JobFaults<'a> {
 
     /// The device is dead, never switches, or refuses.
     fn of_whole_device(&self) -> Vec<Vec<Fault>> {
+        [vec![Fault::new(FaultKind::Drop)]].into_iter().chain(self.of_all_commands()).collect()
+    }
+
+    fn of_all_commands(&self) -> Vec<Vec<Fault>> {
         let refusal = self.refusal.clone().map(|error| error.on(RequestKind::Control));
-        let faults = [Fault::new(FaultKind::Drop), Fault::new(FaultKind::NotDone)].into_iter().chain(refusal);
-        faults.map(|fault| vec![fault]).collect()
+        [Fault::new(FaultKind::NotDone)].into_iter().chain(refusal).map(|fault| vec![fault]).collect()
     }
 
     /// A fault for all requests stops a command at its first write, and so says nothing about the later ones.
     fn of_each_write(&self, job: &DeviceJob) -> Vec<Vec<Fault>> {
         let not_done = Fault::new(FaultKind::NotDone);
-        let mut cases = Vec::new();
+        let mut cases = self.of_all_commands();
         for exchange in &job.setting_exchanges {
             cases.extend(self.refusal.clone().map(|error| vec![error.exchange(*exchange)]));
         }
@@ -82,11 +87,18 @@ impl<'a> JobFaults<'a> {
             let kind = RequestKind::Command(command);
             cases.push(vec![not_done.clone().on(kind)]);
             cases.extend(self.refusal.clone().map(|error| vec![error.on(kind)]));
-            if command.goal() == Some(Power::On) {
-                cases.extend(self.hidden_states().map(|it| vec![not_done.clone().on(kind), it]));
-            }
         }
         cases
+    }
+
+    /// The `on` of a restart is not carried out, and the state cannot be read afterwards.
+    fn of_last_check(&self, job: &DeviceJob) -> Vec<Vec<Fault>> {
+        let commands = &job.writes.commands;
+        if commands.len() < 2 || commands.iter().all(|it| it.0 != PowerCommand::On) {
+            return Vec::new();
+        }
+        let not_done = Fault::new(FaultKind::NotDone).on(RequestKind::Command(PowerCommand::On));
+        self.hidden_states().map(|it| vec![not_done.clone(), it]).collect()
     }
 
     /// Returns the faults that keep a command from reading the state once it has switched on again.
