@@ -10,7 +10,7 @@ use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
 use crate::plugins::OptionRole;
-use crate::setup::{DeviceReach, host_name, plugin_hosts};
+use crate::setup::{DeviceCandidate, DeviceReach, host_name, plugin_hosts};
 
 /// Writes one entry of a host map.
 pub(crate) fn map_entry(node: &str, value: &str) -> String {
@@ -158,6 +158,7 @@ fn unknown_in_option(
     let mut meant = Vec::<&str>::new();
     let mut corrected = Vec::new();
     let mut follows_secret = false;
+    let mut is_guessed = false;
     for (name, value) in entries {
         let mut value = value.as_deref();
         if context.setup.is_node(name) {
@@ -196,6 +197,7 @@ fn unknown_in_option(
             _ => ("NODE", value),
         });
         meant.push(intended.name());
+        is_guessed |= matches!(intended, IntendedNode::Guessed(_));
     }
     if wrong.is_empty() {
         return None;
@@ -205,7 +207,10 @@ fn unknown_in_option(
     if corrected.is_empty() && option != "pcmk_delay_base" {
         // Without the option, the device would accept any node.
         corrected.push(("NODE", is_map.then_some("PLUG")));
+        is_guessed = true;
     }
+    let mut names = entries.iter().filter(|_| is_guessed && option != "pcmk_delay_base");
+    let machine = names.find_map(|(name, _)| doubtful_machine(context, resource, name));
     let written = corrected
         .iter()
         .map(|(name, value)| value.map_or((*name).to_owned(), |value| map_entry(name, value)));
@@ -216,14 +221,32 @@ fn unknown_in_option(
     let which = if wrong.len() == 1 { "which is not a node" } else { "which are not nodes" };
     let hint =
         if meant.is_empty() { String::new() } else { format!(" Did you mean {}?", join_with_and(&meant)) };
+    let doubt = machine.map(|(name, _)| format!(" Its {name} may belong to another machine too."));
+    let doubt = doubt.unwrap_or_default();
     let reason = format!(
-        "The {option} of {} has {}, {which} of the cluster.{hint}",
+        "The {option} of {} has {}, {which} of the cluster.{hint}{doubt}",
         resource.id,
         join_with_and(wrong)
     );
     let finding = CheckFinding::new(FindingKind::UnknownNode, reason).nodes(meant).devices([&resource.id]);
-    let values = [(option, value.as_str())].into_iter().chain(copied_option(context, resource));
+    let values = [(option, value.as_str())].into_iter().chain(machine.or(copied_option(context, resource)));
     Some((finding, ConfigChange::options(&resource.id, values)))
+}
+
+/// Returns the option and its placeholder if a device switches only one machine, which it calls `name`. That may be
+/// a former node, whose power must not count as that of another.
+fn doubtful_machine(
+    context: &RuleContext<'_>,
+    resource: &FenceResource,
+    name: &str,
+) -> Option<(&'static str, &'static str)> {
+    let own = context.setup.candidates(name).into_iter().find(|it| it.id() == resource.id)?;
+    (own.reach == DeviceReach::Fixed && own.named_node.is_none()).then(|| machine_option(&own))
+}
+
+/// Returns the option that selects the one machine of a device, and its placeholder.
+fn machine_option(device: &DeviceCandidate<'_>) -> (&'static str, &'static str) {
+    device.plug_option().map_or((device.address_option(), "ADDRESS"), |name| (name, "PLUG"))
 }
 
 /// Returns the option and its placeholder if a device switches the same machine as another one. A correct
@@ -242,7 +265,7 @@ fn copied_option(
             && is_same(other.address_option())
             && other.plug_option().is_none_or(is_same)
     })?;
-    Some(twin.plug_option().map_or((twin.address_option(), "ADDRESS"), |name| (name, "PLUG")))
+    Some(machine_option(twin))
 }
 
 /// Finds the levels that are never used, because of their target.

@@ -47,7 +47,11 @@ fn a_fix_has_a_placeholder_for_what_the_configuration_does_not_say() {
             "constraint delete gce-ash-not-on-ash",
             "pcs stonith update gce-ash pcmk_host_list=ash",
         ),
-        ("suse-rsa", "stonith update rsa-elm nodename=elk", "pcs stonith update rsa-elm nodename=NODE"),
+        (
+            "suse-rsa",
+            "stonith update rsa-elm nodename=elk",
+            "pcs stonith update rsa-elm nodename=NODE ip_address=ADDRESS",
+        ),
         ("suse-ipmi", "stonith update bmc-oak hostname=elm", "pcs stonith update bmc-elm hostname=NODE"),
         ("azure-sles", "", "pcs stonith update azure 'pcmk_host_map=ash:PLUG;elm:PLUG'"),
         (
