@@ -180,6 +180,11 @@ impl<'a> Search<'a> {
             let mut others = current.open().filter(|other| other.kind != finding.kind);
             return current.can_fence_all && others.all(|other| other.severity > Severity::Warning);
         }
+        // Nor does it start anything before it has fenced the nodes that it has not seen.
+        let mut settings = finding.changes.iter().flat_map(ConfigChange::settings);
+        if !current.can_fence_all && settings.any(|setting| setting == ("", "startup-fencing")) {
+            return false;
+        }
 
         let devices = BTreeSet::from_iter(finding.changes.iter().flat_map(ConfigChange::devices));
         // A device that fails does no harm, so it is not repaired while it would then switch the wrong machine.

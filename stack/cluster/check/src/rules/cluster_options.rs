@@ -3,8 +3,8 @@
 use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::RenamedOption;
 
-use super::RuleContext;
-use crate::finding::{CheckFinding, FindingKind};
+use super::{RuleContext, status};
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 
 /// The options about fencing and quorum that have had only one name.
@@ -33,7 +33,16 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
     if options.flag("startup-fencing", true) == Ok(false) {
         let reason = "startup-fencing is false, so Pacemaker assumes that a node is down, without fencing it, if the node has not been seen since the cluster started. That node may still be running resources that Pacemaker then starts elsewhere.";
-        findings.push(unsafe_option(reason).fixed_by(set("startup-fencing", "true")));
+        let finding = unsafe_option(reason);
+        findings.push(match &status::unseen_members(context)[..] {
+            [] => finding
+                .remedy("Set startup-fencing=true, but only when each node can be fenced.")
+                .fixed_by(set("startup-fencing", "true")),
+            unseen => finding.remedy(format!(
+                "Bring {} online and check again, because Pacemaker would fence an absent node as soon as you change this option.",
+                join_with_and(unseen)
+            )),
+        });
     }
     let mut defaults =
         context.root.all("rsc_defaults").into_iter().flat_map(|defaults| defaults.named("meta_attributes"));

@@ -4,7 +4,7 @@ use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::{DevicePlacement, RenamedOption};
 
 use super::remedies::{add_node, add_route, allow_elsewhere, deliberate_bans, limit_to_owner, set_levels};
-use super::{RuleContext, names, options, plugs};
+use super::{RuleContext, names, options, plugs, status};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
@@ -23,9 +23,15 @@ pub(super) fn disabled_fencing(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let reason = format!(
         "{name} is false, so no node is ever fenced. Pacemaker starts the resources of a lost node elsewhere, although that node may still be running them."
     );
-    let finding = CheckFinding::new(FindingKind::FencingDisabled, reason)
-        .fixed_by([ConfigChange::Property { name, value: "true".to_owned() }]);
-    vec![finding]
+    let finding = CheckFinding::new(FindingKind::FencingDisabled, reason);
+    let due = status::due_for_fencing(context);
+    if due.is_empty() {
+        return vec![finding.fixed_by([ConfigChange::Property { name, value: "true".to_owned() }])];
+    }
+    vec![finding.remedy(format!(
+        "Enabling fencing now would fence {} at once. First bring all nodes online, repair and clean up failed resources, and give each node a working fence device. Then check again.",
+        join_with_and(due)
+    ))]
 }
 
 /// Finds the nodes that nothing can fence.
