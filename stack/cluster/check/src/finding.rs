@@ -13,6 +13,8 @@ pub(crate) enum FindingRole {
     PartialInput,
     /// It quotes an error of an agent that the input mentions outside a log.
     MentionedError,
+    /// It holds only if no constraint keeps certain services together.
+    RestsOnColocations,
 }
 
 /// The severity of a finding. The most severe comes first.

@@ -203,7 +203,9 @@ impl InputGaps {
         if needs_no_options || finding.severity == Severity::Unknown {
             return None;
         }
-        if finding.kind == FindingKind::UnboundMount && !self.unapplied.is_empty() {
+        let needs_colocations =
+            finding.kind == FindingKind::UnboundMount || finding.role == FindingRole::RestsOnColocations;
+        if needs_colocations && !self.unapplied.is_empty() {
             return Some(format!("fencelab could not apply {}", examples(&self.unapplied)));
         }
         if let Some(id) = finding.devices.iter().find(|id| self.partial_devices.contains(*id)) {
@@ -269,6 +271,9 @@ fn needed_parts(cib: &FencingCib, finding: &CheckFinding) -> &'static [ConfigPar
         FindingKind::IdleAgent => &[NodeAttributes, Levels],
         FindingKind::UnusableDevice if !resources.iter().copied().any(is_disabled) => {
             &[Nodes, NodeAttributes, Constraints]
+        }
+        FindingKind::FenceRace if finding.role == FindingRole::RestsOnColocations => {
+            &[Nodes, Constraints, Properties]
         }
         FindingKind::FenceRace | FindingKind::FenceLoop | FindingKind::NoQuorum => &[Nodes, Properties],
         FindingKind::ShortTimeout if !has_timeout(cib, &resources) => &[Properties],

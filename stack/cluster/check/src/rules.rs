@@ -7,6 +7,7 @@ mod coverage;
 mod crossed;
 mod dependencies;
 mod drbd;
+mod exclusive;
 mod known_bugs;
 mod names;
 mod options;

@@ -18,6 +18,20 @@ pub(super) struct Member<'a> {
     pub(super) is_promoted: bool,
 }
 
+/// Returns a value in a resource's sets of one kind, such as `meta_attributes`.
+fn value<'a>(resource: &'a Element, kind: &'a str, name: &str) -> Option<&'a str> {
+    let mut pairs = resource.named(kind).flat_map(|set| set.named("nvpair"));
+    pairs.find(|pair| pair.get("name") == name).map(|pair| pair.get("value"))
+}
+
+pub(super) fn option<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
+    value(resource, "instance_attributes", name)
+}
+
+pub(super) fn meta_attribute<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
+    value(resource, "meta_attributes", name)
+}
+
 /// Returns the id of the group or clone that holds a primitive, or else its own.
 pub(super) fn outermost<'a>(root: &'a Element, id: &'a str) -> &'a str {
     let mut resources = root.all("resources").into_iter().flat_map(|section| &section.children);
@@ -37,7 +51,7 @@ pub(super) fn primitives<'a>(root: &'a Element, id: &str, is_promoted: bool) -> 
     members.map(|primitive| Member { id: primitive.get("id"), is_promoted }).collect()
 }
 
-fn is_promotion(word: &str) -> bool {
+pub(super) fn is_promotion(word: &str) -> bool {
     ["promote", "Promoted", "Master"].iter().any(|it| it.eq_ignore_ascii_case(word))
 }
 
@@ -56,10 +70,16 @@ fn within_groups(root: &Element) -> Vec<Dependency<'_>> {
     found
 }
 
-/// Returns the sets of a constraint as a list of parts. Each member of a sequential set is a part of its own.
+/// Returns the sets of a constraint as a list of parts, in which each depends on the one before it. Each member of a
+/// sequential set is a part of its own.
 fn set_parts<'a>(root: &'a Element, constraint: &Element, state: &str) -> Vec<Vec<Member<'a>>> {
     let mut parts = Vec::new();
-    for set in constraint.named("resource_set") {
+    let mut sets = Vec::from_iter(constraint.named("resource_set"));
+    // In a colocation, each set depends on the next one.
+    if constraint.name == "rsc_colocation" {
+        sets.reverse();
+    }
+    for set in sets {
         let members =
             set.named("resource_ref").map(|it| primitives(root, it.get("id"), is_promotion(set.get(state))));
         if set.attribute("sequential").is_none_or(fencelab_cib::is_true) {
@@ -89,7 +109,7 @@ pub(super) fn orders(root: &Element) -> Vec<Dependency<'_>> {
     found
 }
 
-/// Returns the mandatory colocations in both directions, because either keeps two resources on one node.
+/// Returns the mandatory colocations.
 pub(super) fn colocations(root: &Element) -> Vec<Dependency<'_>> {
     let mut found = within_groups(root);
     for colocation in root.all("rsc_colocation") {
@@ -105,8 +125,26 @@ pub(super) fn colocations(root: &Element) -> Vec<Dependency<'_>> {
             });
         }
     }
-    let reversed = found.iter().map(|it| Dependency { on: it.dependents.clone(), dependents: it.on.clone() });
-    found.extend(Vec::from_iter(reversed));
+    found
+}
+
+/// Returns all that cannot run apart from a primitive: what it follows, and what follows it or one of those.
+///
+/// Two resources that a third follows can run apart, because Pacemaker then only stops the third.
+pub(super) fn companions<'a>(
+    root: &'a Element,
+    colocations: &[Dependency<'a>],
+    first: Member<'a>,
+) -> BTreeSet<Member<'a>> {
+    let reversed =
+        colocations.iter().map(|it| Dependency { on: it.dependents.clone(), dependents: it.on.clone() });
+    let mut found = dependents(&Vec::from_iter(reversed), first);
+    // Two resources can follow different instances of a clone.
+    let clones = ["clone", "master"].into_iter().flat_map(|kind| root.all(kind));
+    let cloned = Vec::from_iter(clones.flat_map(|it| it.all("primitive")).map(|it| it.get("id")));
+    let leaders = found.iter().copied().filter(|it| it.is_promoted || !cloned.contains(&it.id));
+    let followers = Vec::from_iter(leaders.chain([first]).flat_map(|it| dependents(colocations, it)));
+    found.extend(followers);
     found
 }
 

@@ -8,8 +8,11 @@ use fencelab_cib::Element;
 use fencelab_fenced::PacemakerRelease;
 
 use super::RuleContext;
-use super::dependencies::{Dependency, Member, colocations, dependents, orders, outermost, primitives};
-use crate::finding::{CheckFinding, FindingKind};
+use super::dependencies::{
+    Dependency, Member, colocations, companions, dependents, is_promotion, meta_attribute, option, orders,
+    outermost, primitives,
+};
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 
 /// A resource that provides a block device: a promoted DRBD resource, or an active volume group.
@@ -68,7 +71,8 @@ pub(super) fn unbound_mounts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let replica = stack.provider(clone, Member { id: drbd.get("id"), is_promoted: true });
         stack.replicas.push(Provider { name: option(drbd, "drbd_resource"), ..replica });
     }
-    stack.consumers.iter().filter_map(|consumer| stack.finding_for(consumer)).collect()
+    let unbound = stack.consumers.iter().filter_map(|consumer| stack.finding_for(consumer));
+    unbound.chain(stack.forgotten_replicas()).collect()
 }
 
 impl<'a> Consumer<'a> {
@@ -111,7 +115,8 @@ impl Provider<'_> {
 
 impl<'a> StorageStack<'a> {
     fn provider(&self, holder: &'a str, member: Member<'a>) -> Provider<'a> {
-        let (ordered, colocated) = (dependents(&self.orders, member), dependents(&self.colocations, member));
+        let ordered = dependents(&self.orders, member);
+        let colocated = companions(self.context.root, &self.colocations, member);
         Provider { holder, name: None, member, ordered, colocated }
     }
 
@@ -136,6 +141,8 @@ impl<'a> StorageStack<'a> {
             (_, true) => "is not colocated with",
             (_, false) => "is not ordered after",
         };
+        let weak = self.weak_lack(consumer, provider, "");
+        let lack = weak.as_deref().unwrap_or(lack);
         let reason = format!(
             "{} mounts a logical volume, but {lack} {}, which activates it. Pacemaker can try the mount while the volume is missing, and it then fails.",
             consumer.id, provider.member.id
@@ -155,6 +162,32 @@ impl<'a> StorageStack<'a> {
         let most_ties = possible.iter().map(|replica| replica.ties(consumer)).max();
         possible.retain(|replica| Some(replica.ties(consumer)) == most_ties);
         possible
+    }
+
+    /// Finds the DRBD resources that nothing is bound to, while there are more numbered mounts than resources for them.
+    fn forgotten_replicas(&self) -> Option<CheckFinding> {
+        let holders =
+            |consumer: &Consumer<'a>| self.possible_replicas(consumer).into_iter().map(|it| it.holder);
+        let mounts = Vec::from_iter(self.consumers.iter().filter(|it| it.storage == Storage::Drbd(None)));
+        let shared = BTreeSet::from_iter(mounts.iter().copied().flat_map(holders));
+        let used = BTreeSet::from_iter(self.consumers.iter().flat_map(holders));
+        let idle = self
+            .replicas
+            .iter()
+            .filter(|it| !used.contains(it.holder) && it.ordered.is_disjoint(&it.colocated));
+        let idle = join_with_and(idle.map(|it| it.holder));
+        if idle.is_empty() || mounts.len() <= shared.len() {
+            return None;
+        }
+
+        let reason = format!(
+            "Nothing has both an order and a colocation with the promoted role of {idle}, while {} mount DRBD devices and follow only {}. Pacemaker can try a mount where its device is not primary, and it then fails.",
+            join_with_and(mounts.iter().map(|it| it.id)),
+            join_with_and(shared)
+        );
+        Some(CheckFinding::new(FindingKind::UnboundMount, reason).remedy(
+            "Write each device as /dev/drbd/by-res/RESOURCE/VOLUME, or order and colocate each mount with the DRBD resource that has its device.",
+        ))
     }
 
     /// Returns `false` if a DRBD resource lies on top of a volume group, or evidently holds something else.
@@ -185,6 +218,8 @@ impl<'a> StorageStack<'a> {
             (_, true) => ("is not colocated with the promoted role of", "on a node where DRBD is secondary"),
             (_, false) => ("is not ordered after the promotion of", "before DRBD is primary"),
         };
+        let weak = self.weak_lack(consumer, replica, " the promoted role of");
+        let lack = weak.as_deref().unwrap_or(lack);
         let (id, clones) = (consumer.id, Vec::from_iter(possible.iter().map(|it| it.holder)).join(" or "));
         let changes = if possible.len() == 1 { self.bind(consumer, replica) } else { Vec::new() };
 
@@ -205,12 +240,37 @@ impl<'a> StorageStack<'a> {
         Some(if replica.ties(consumer) == 0 { finding } else { finding.fixed_by(changes) })
     }
 
-    /// Returns the constraints that a consumer lacks. There are none if they would contradict an order.
+    /// Returns a colocation that names the right resources and role, but whose score does not bind the consumer.
+    fn weak_colocation(&self, consumer: &Consumer<'a>, provider: &Provider<'a>) -> Option<&'a Element> {
+        let pair = [outermost(self.context.root, consumer.id), provider.holder];
+        let is_started = |role: &str| ["", "Started"].contains(&role);
+        let found = self.context.root.all("rsc_colocation").into_iter().find(|it| {
+            let role = it.get("with-rsc-role");
+            [it.get("rsc"), it.get("with-rsc")] == pair
+                && is_started(it.get("rsc-role"))
+                && if provider.member.is_promoted { is_promotion(role) } else { is_started(role) }
+        });
+        found.filter(|_| !provider.colocated.contains(&consumer.start()))
+    }
+
+    /// Says what a consumer lacks if it has such a colocation.
+    fn weak_lack(&self, consumer: &Consumer<'a>, provider: &Provider<'a>, role: &str) -> Option<String> {
+        let score = self.weak_colocation(consumer, provider)?.get("score");
+        let order = if provider.ordered.contains(&consumer.start()) { "" } else { "no order, and " };
+        Some(format!("has {order}only a colocation of score {score} with{role}"))
+    }
+
+    /// Returns the constraints that a consumer lacks. There are none if they would contradict another constraint.
     fn bind(&self, consumer: &Consumer<'a>, provider: &Provider<'a>) -> Vec<ConfigChange> {
         let root = self.context.root;
         let service = outermost(root, consumer.id);
         let mut members = primitives(root, service, false).into_iter();
-        if service == provider.holder || members.any(|member| self.precedes(member, provider)) {
+        let weak = self.weak_colocation(consumer, provider);
+        let is_kept_apart = weak.is_some_and(|it| it.get("score").starts_with('-'));
+        if is_kept_apart
+            || service == provider.holder
+            || members.any(|member| self.precedes(member, provider))
+        {
             return Vec::new();
         }
 
@@ -228,6 +288,8 @@ impl<'a> StorageStack<'a> {
             changes.push(ConfigChange::Order { service: service.clone(), first: first.clone(), action });
         }
         if !provider.colocated.contains(&consumer.start()) {
+            // pcs refuses a second colocation of the same resources.
+            changes.extend(weak.map(|it| ConfigChange::DeleteConstraint { id: it.get("id").to_owned() }));
             changes.push(ConfigChange::Colocate { service, with: first, role });
         }
         changes
@@ -236,17 +298,8 @@ impl<'a> StorageStack<'a> {
 
 /// Returns the id of a promotable clone of DRBD, with its primitive.
 fn drbd_of(clone: &Element) -> Option<(&str, &Element)> {
-    let is_promotable = clone.name == "master"
-        || value(clone, "meta_attributes", "promotable").is_some_and(fencelab_cib::is_true);
+    let is_promotable =
+        clone.name == "master" || meta_attribute(clone, "promotable").is_some_and(fencelab_cib::is_true);
     let drbd = clone.all("primitive").into_iter().find(|primitive| primitive.get("type") == "drbd")?;
     is_promotable.then_some((clone.get("id"), drbd))
-}
-
-fn option<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
-    value(resource, "instance_attributes", name)
-}
-
-fn value<'a>(resource: &'a Element, kind: &'a str, name: &str) -> Option<&'a str> {
-    let mut pairs = resource.named(kind).flat_map(|set| set.named("nvpair"));
-    pairs.find(|pair| pair.get("name") == name).map(|pair| pair.get("value"))
 }

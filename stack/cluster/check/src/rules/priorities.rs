@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 
 use fencelab_cib::{Element, is_true};
 
+use super::dependencies::meta_attribute;
+
 /// With more sums than this, the search for a tie gives up and assumes one.
 const SUMS_MAX: usize = 100_000;
 
@@ -18,10 +20,10 @@ struct Unit<'a> {
 
 /// Returns whether the resources can be divided between two nodes so that both have the same priority.
 ///
-/// Only a whole CIB with its services can show that. The readers of commands and listings may skip colocations.
+/// Only an input with the services can show that.
 pub(super) fn can_tie(root: &Element) -> bool {
     let has_service = root.all("primitive").iter().any(|primitive| primitive.get("class") != "stonith");
-    if root.attribute("validate-with").is_none() || !has_service {
+    if !has_service {
         return false;
     }
 
@@ -93,11 +95,6 @@ fn priority(element: &Element) -> Option<i64> {
         "INFINITY" => Some(1_000_000),
         number => number.parse::<i32>().ok().map(i64::from),
     }
-}
-
-fn meta_attribute<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
-    let mut pairs = element.named("meta_attributes").flat_map(|set| set.named("nvpair"));
-    Some(pairs.find(|pair| pair.get("name") == name)?.get("value"))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::cluster_options::obey_quorum;
 use super::names::map_entry;
 use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
-use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::finding::{CheckFinding, FindingKind, FindingRole, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
 use crate::repair_plan::RepairPlan;
@@ -257,8 +257,10 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
     } else {
         " This Pacemaker ignores a pcmk_delay_base that names nodes."
     };
+    let mut role = FindingRole::Ordinary;
     let priority = match priority_delay(context) {
         Some(_) if priorities::can_tie(context.root) => {
+            role = FindingRole::RestsOnColocations;
             " priority-fencing-delay does not help while both have resources of the same priority."
         }
         Some(_) => " priority-fencing-delay and the delays of the devices can cancel each other.",
@@ -274,7 +276,8 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
     let leading: Vec<_> = leading
         .filter(|candidate| candidate.hardware != HardwareKind::CrashWatcher && seen.insert(candidate.id()))
         .collect();
-    let finding = CheckFinding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]);
+    let finding =
+        CheckFinding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]).role(role);
     let finding = finding.devices(leading.iter().map(|candidate| candidate.id()));
     let changes: Option<Vec<_>> =
         leading.iter().map(|candidate| head_start(context, candidate, first, second)).collect();

@@ -7,8 +7,9 @@ use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::rules::QuorumRules;
 
 use super::{
-    NodeNames, addresses, cluster_options, coverage, crossed, drbd, known_bugs, names, options, placeholders,
-    plugs, quorum, race, recommended, redundancy, reservations, sbd, status, unknowns, versions, watchdog,
+    NodeNames, addresses, cluster_options, coverage, crossed, drbd, exclusive, known_bugs, names, options,
+    placeholders, plugs, quorum, race, recommended, redundancy, reservations, sbd, status, unknowns,
+    versions, watchdog,
 };
 use crate::CheckFinding;
 use crate::ownership::Ownership;
@@ -70,6 +71,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     versions::fixed_ports,
     cluster_options::split_brain,
     cluster_options::unknown_names,
+    exclusive::active_twice,
     status::failed_devices,
     status::unclean_nodes,
     sbd::daemon,

@@ -10,6 +10,7 @@ mod addresses;
 mod advice;
 mod fixes;
 mod guides;
+mod harm;
 mod known_bugs;
 mod logs;
 mod pasted;
@@ -18,6 +19,7 @@ mod placement;
 mod plan;
 mod sbd;
 mod slips;
+mod storage;
 mod versions;
 
 use common::{MISTAKES, edit_example, kinds, run_check};

@@ -6,10 +6,10 @@ use fencelab_cib::Element;
 use crate::common::{MISTAKES, edit_example, fill_placeholders, kinds, run_check, seeded_pairs};
 use crate::pcs;
 
-const PAIR: &str = "pcs cluster setup grove alder birch\n";
-const PDU: &str = "pcs stonith create pdu fence_apc_snmp ip=192.0.2.9 community=c";
+pub(crate) const PAIR: &str = "pcs cluster setup grove alder birch\n";
+pub(crate) const PDU: &str = "pcs stonith create pdu fence_apc_snmp ip=192.0.2.9 community=c";
 
-fn check_text(text: &str) -> CheckReport {
+pub(crate) fn check_text(text: &str) -> CheckReport {
     let mut reader = InputReader::default();
     reader.add_stream("test", text.as_bytes()).unwrap();
     check(reader.finish().unwrap(), &known_agent, &jiff::Zoned::default()).unwrap()
