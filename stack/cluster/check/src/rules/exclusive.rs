@@ -40,21 +40,19 @@ fn finding_for(
     let (reason, remedy) = if let Some(value @ ("nothing" | "quorum")) = requires {
         (
             format!("{id} has requires={value}, so it can start while a lost node still writes to its data."),
-            format!("Set the meta attribute requires=fencing on {id}."),
+            "Set the meta attribute requires=fencing on that resource.",
         )
     } else if on_fail.or(default_on_fail) == Some("ignore") {
         (
             format!(
                 "{id} has on-fail=ignore for its stop, so it starts on another node even if it could not be stopped."
             ),
-            format!("Set on-fail=fence on the stop operation of {id}."),
+            "Set on-fail=fence on its stop operation.",
         )
     } else if is_cloned && primitive.get("type") == "Filesystem" && !has_local_disks(primitive) {
         (
             format!("{id} is cloned, but only one node at a time may mount its type of file system."),
-            format!(
-                "Take {id} out of the clone, or use a cluster file system. If each node has its own disk, set force_clones=true."
-            ),
+            "Take it out of the clone, or use a cluster file system. If each node has its own disk, set force_clones=true.",
         )
     } else {
         return None;
