@@ -105,7 +105,9 @@ impl Iterator for RecordedDevices {
 
 fn template(recordings: &[NamedTranscript], _: CommandPromise) -> Result<LearnedDevice, String> {
     let learned = learn::learn(recordings, &LearnOptions::default()).map_err(|error| error.to_string())?;
-    if learned.proof.serves() {
+    // A job may consist of settings alone, and then shows no switching.
+    let mut actions = recordings.iter().flat_map(|named| named.transcript.actions());
+    if learned.proof.serves() || !actions.any(|action| action.kind().switches()) {
         Ok(learned)
     } else {
         Err("the learned device does not switch as recorded".to_owned())

@@ -91,7 +91,7 @@ fn the_boot_device_is_a_part_of_the_job() {
     fixture.edit("script", "'to pxe' &&", "'to pxe';");
     run(&fixture, "test job --fault 'error(node-busy)@other'")
         .assert_exit(Exit::Findings)
-        .assert_prints("has not accepted the boot device");
+        .assert_prints("device `network`");
 
     for (old, new) in [
         ("bmc power reset", "bmc bootdev disk; bmc power reset"),
@@ -126,6 +126,15 @@ fn a_loop_may_run_in_any_order_but_must_not_hide_a_failure() {
     fixture.edit("script", "in 3 1 2; do switch", "in 3 1; do switch");
     run(&fixture, "replay job").assert_exit(Exit::Findings);
     run(&fixture, "test job --fault ''").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
+}
+
+#[test]
+fn each_write_fails_on_each_device() {
+    let script = "for host in 1 2; do switch off && bmc power on || exit 1; done; host=1; await on";
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 --device 192.0.2.2 -o job -- ./script";
+    let fixture = record(script, &THREE_BMCS[..2], steps);
+
+    run(&fixture, "test job --first").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2, plug");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
+use fencelab_devices::fault::{Fault, FaultArgument};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::Transcript;
@@ -15,6 +16,8 @@ use crate::model::case::{Action, Case};
 
 /// The least time of an answer. It keeps a reading and the command after it apart.
 const SHORTEST_ANSWER: Duration = Duration::from_millis(1);
+/// The delay of a plug whose device shows a state such as "PoweringOff". Without one, that state would never mislead.
+const TIME_BETWEEN_STATES: Duration = Duration::from_secs(120);
 
 /// A recorded device, and the emulated one that stands for it.
 #[derive(Debug)]
@@ -34,8 +37,8 @@ pub struct TestedDevice {
     /// The login that it accepts.
     pub(super) credentials: Credentials,
     recording: Transcript,
-    /// Each description that was asked for, with its [adapted](Self::adapt) copy.
-    adapted: Mutex<Vec<[Arc<DeviceSpec>; 2]>>,
+    /// Each description that was asked for, with its delay and its [adapted](Self::adapt) copy.
+    adapted: Mutex<Vec<(Duration, [Arc<DeviceSpec>; 2])>>,
 }
 
 impl TestedDevice {
@@ -66,21 +69,23 @@ impl TestedDevice {
     }
 
     /// Returns a copy of a description that accepts the command's login, and that switches at once. Slow plugs come from
-    /// faults, so that the speed of the recorded device decides nothing.
-    pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>) -> Arc<DeviceSpec> {
+    /// the faults of a case, so that the speed of the recorded device decides nothing.
+    pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>, faults: &[Fault]) -> Arc<DeviceSpec> {
+        let shows_state = faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State);
+        let delay = if shows_state { TIME_BETWEEN_STATES } else { Duration::ZERO };
         let mut adapted = lock(&self.adapted);
-        if let Some([_, copy]) = adapted.iter().find(|[known, _]| Arc::ptr_eq(known, spec)) {
+        if let Some((_, [_, copy])) = adapted.iter().find(|(own, [known, _])| *own == delay && Arc::ptr_eq(known, spec)) {
             return Arc::clone(copy);
         }
 
         let mut copy = spec.accepting_recorded_login(&self.recording, &self.settings.login);
         let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
-        (delays.off, delays.on, delays.soft_off) = Default::default();
+        (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);
         for time in [&mut answers.login, &mut answers.status, &mut answers.command, &mut answers.other] {
             *time = SHORTEST_ANSWER.max(*time);
         }
         let copy = Arc::new(copy);
-        adapted.push([Arc::clone(spec), Arc::clone(&copy)]);
+        adapted.push((delay, [Arc::clone(spec), Arc::clone(&copy)]));
         copy
     }
 
@@ -90,7 +95,7 @@ impl TestedDevice {
 
     /// Creates the device without faults. All its plugs begin with this power.
     pub(super) fn create_healthy(&self, power: Power, seed: u64) -> Device {
-        let spec = self.adapt(&self.spec);
+        let spec = self.adapt(&self.spec, &[]);
         let case = Case::healthy(&spec.id, "", Action::Call, "", power);
         let mut device = emulation::create_device(&spec, &case, &self.account(), seed);
         device.plant_mut().start_with(std::iter::repeat_n(power, spec.plant.plugs.len()));

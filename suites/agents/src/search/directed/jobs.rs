@@ -36,9 +36,10 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
     for device in &space.further_devices {
-        cases.extend(
-            faults.of_whole_device().into_iter().map(|it| case("further device", usual, Some(device), it)),
-        );
+        let position = job::position_of_faulty(jobs, &space.case(base.action, usual, &[device]));
+        let of_writes = position.into_iter().flat_map(|position| faults.of_each_write(&jobs[position]));
+        let all = [vec![Fault::new(FaultKind::Drop)]].into_iter().chain(of_writes);
+        cases.extend(all.map(|it| case("further device", usual, Some(device), it)));
     }
     cases
 }
@@ -73,20 +74,20 @@ impl<'a> JobFaults<'a> {
         for exchange in &job.setting_exchanges {
             cases.extend(self.refusal.clone().map(|error| vec![error.exchange(*exchange)]));
         }
-        if job.writes.commands.len() < 2 {
-            return cases;
-        }
+        let commands = &job.writes.commands;
+        let kinds = Vec::from_iter(PowerCommand::ALL.into_iter().filter(|it| commands.iter().any(|own| own.0 == *it)));
 
-        for number in (1..).take(job.writes.commands.len()) {
-            cases.push(vec![not_done.clone().nth(number)]);
-            cases.extend(self.refusal.clone().map(|error| vec![error.on(RequestKind::Control).nth(number)]));
+        if commands.len() > kinds.len() {
+            for number in (1..).take(commands.len()) {
+                cases.push(vec![not_done.clone().nth(number)]);
+                cases.extend(self.refusal.clone().map(|error| vec![error.on(RequestKind::Control).nth(number)]));
+            }
         }
-        for command in
-            PowerCommand::ALL.into_iter().filter(|it| job.writes.commands.iter().any(|own| own.0 == *it))
-        {
-            let kind = RequestKind::Command(command);
-            cases.push(vec![not_done.clone().on(kind)]);
-            cases.extend(self.refusal.clone().map(|error| vec![error.on(kind)]));
+        if kinds.len() > 1 {
+            for kind in kinds.into_iter().map(RequestKind::Command) {
+                cases.push(vec![not_done.clone().on(kind)]);
+                cases.extend(self.refusal.clone().map(|error| vec![error.on(kind)]));
+            }
         }
         cases
     }
