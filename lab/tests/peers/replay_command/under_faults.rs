@@ -177,7 +177,8 @@ fn a_python_command_is_forked_into_the_sandbox_of_each_run() {
     let command = format!("python3 -c '{PYTHON_CLIENT}' {PASSWORD}");
     let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
     // Only a fork hides that the server is still on.
-    let client = PYTHON_CLIENT.replace("sys.exit(1)", "sys.exit(not is_fork)").replace("range(60)", "range(1)");
+    let client =
+        PYTHON_CLIENT.replace("sys.exit(1)", "sys.exit(not is_fork)").replace("range(60)", "range(1)");
     fixture.write_program("client.py", &format!("#!/usr/bin/env python3\n{WARM_CHECK}{client}"));
 
     for program in ["./client.py", "python3 client.py"] {

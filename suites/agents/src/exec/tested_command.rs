@@ -257,7 +257,8 @@ impl TestedCommand {
     pub(crate) fn complete(&self, case: &Case, spec: &Arc<DeviceSpec>) -> (Case, Arc<DeviceSpec>) {
         let (device, mut case) = (&self.devices[self.position_of_faulty(case)], case.clone());
         job::aim(&mut case, &device.writes);
-        let spec = device.adapt(if case.options.contains_key(FAULTY_DEVICE) { &device.spec } else { spec }, &case.faults);
+        let spec = device
+            .adapt(if case.options.contains_key(FAULTY_DEVICE) { &device.spec } else { spec }, &case.faults);
         (case, spec)
     }
 

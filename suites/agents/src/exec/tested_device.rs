@@ -74,7 +74,9 @@ impl TestedDevice {
         let shows_state = faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State);
         let delay = if shows_state { TIME_BETWEEN_STATES } else { Duration::ZERO };
         let mut adapted = lock(&self.adapted);
-        if let Some((_, [_, copy])) = adapted.iter().find(|(own, [known, _])| *own == delay && Arc::ptr_eq(known, spec)) {
+        if let Some((_, [_, copy])) =
+            adapted.iter().find(|(own, [known, _])| *own == delay && Arc::ptr_eq(known, spec))
+        {
             return Arc::clone(copy);
         }
 

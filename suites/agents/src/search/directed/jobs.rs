@@ -75,12 +75,16 @@ impl<'a> JobFaults<'a> {
             cases.extend(self.refusal.clone().map(|error| vec![error.exchange(*exchange)]));
         }
         let commands = &job.writes.commands;
-        let kinds = Vec::from_iter(PowerCommand::ALL.into_iter().filter(|it| commands.iter().any(|own| own.0 == *it)));
+        let kinds = Vec::from_iter(
+            PowerCommand::ALL.into_iter().filter(|it| commands.iter().any(|own| own.0 == *it)),
+        );
 
         if commands.len() > kinds.len() {
             for number in (1..).take(commands.len()) {
                 cases.push(vec![not_done.clone().nth(number)]);
-                cases.extend(self.refusal.clone().map(|error| vec![error.on(RequestKind::Control).nth(number)]));
+                cases.extend(
+                    self.refusal.clone().map(|error| vec![error.on(RequestKind::Control).nth(number)]),
+                );
             }
         }
         if kinds.len() > 1 {
