@@ -16,15 +16,17 @@ pub(crate) fn complete(transcript: &mut Transcript) -> bool {
 
 /// Returns the devices with SNMP that are inside the program.
 pub(crate) fn known_devices() -> Vec<Arc<DeviceSpec>> {
-    static DEVICES: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
-        let folders = corpus::embedded().and_then(|corpus| corpus.folders().ok()).unwrap_or_default();
-        // Loading all devices would take much longer.
-        let with_snmp = folders.into_iter().filter(|folder| {
-            folder.read("device.toml").is_ok_and(|text| String::from_utf8_lossy(&text).contains("face.snmp"))
-        });
-        with_snmp.flat_map(DeviceSpec::load).collect()
-    });
+    static DEVICES: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| devices_with("face.snmp").collect());
     DEVICES.clone()
+}
+
+/// Loads the devices inside the program whose description has this table. Loading all would take much longer.
+pub(crate) fn devices_with(table: &str) -> impl Iterator<Item = Arc<DeviceSpec>> {
+    let folders = corpus::embedded().and_then(|corpus| corpus.folders().ok()).unwrap_or_default();
+    let with_table = folders.into_iter().filter(move |folder| {
+        folder.read("device.toml").is_ok_and(|text| String::from_utf8_lossy(&text).contains(table))
+    });
+    with_table.flat_map(DeviceSpec::load)
 }
 
 /// Says how to mark a recording without switching the device again.

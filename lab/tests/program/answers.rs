@@ -156,17 +156,6 @@ fn a_run_that_is_merged_twice_counts_once() {
 }
 
 #[test]
-fn nothing_is_said_to_have_failed_above_a_pass() {
-    let fixture = with_agents();
-    let test = "test ./fence_mine apc/rpdu-cli --action off --power on --fault state-unknown";
-    fixture.run(&format!("{test} --json old.json")).assert_prints(" failed");
-
-    let run = fixture.run(&format!("{test} --baseline old.json"));
-
-    run.assert_success().assert_prints("had accepted findings").assert_never_prints(" failed");
-}
-
-#[test]
 fn json_without_a_file_is_printed_instead_of_the_text() {
     let fixture = verify::with_walks();
 

@@ -125,7 +125,10 @@ fn a_stored_report_is_compared_and_merged() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     let mut merge = fencelab();
-    merge.args(["merge", &stored(), &stored(), "--verbose"]).env("COLUMNS", "80");
+    let mut later: Value = serde_json::from_slice(&std::fs::read(stored()).unwrap()).unwrap();
+    later["started"] = "2030-01-01T00:00:00Z".into();
+    std::fs::write(at("later.json"), later.to_string()).unwrap();
+    merge.args(["merge", &stored(), &stored(), "--verbose"]).arg(at("later.json")).env("COLUMNS", "80");
     merge.arg("--json").arg(at("m.json")).arg("--html").arg(at("m.html")).arg("--junit").arg(at("m.xml"));
     let output = run(&mut merge);
     let text = all_output(&output);
@@ -135,7 +138,7 @@ fn a_stored_report_is_compared_and_merged() {
     let table = prose.filter(|line| line.starts_with(['│', '┌', '└', '╞']));
     assert!(table.clone().count() > 3 && table.clone().all(|line| line.chars().count() <= 80), "{text}");
 
-    // The findings are joined, and their runs are added.
+    // The findings are joined, and their runs are added. The repeated file counts once.
     let merged: Value = serde_json::from_slice(&std::fs::read(at("m.json")).unwrap()).unwrap();
     let findings = merged["findings"].as_array().unwrap();
     let old: Value = serde_json::from_slice(&std::fs::read(stored()).unwrap()).unwrap();

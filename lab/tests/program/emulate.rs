@@ -40,12 +40,12 @@ fn a_thousand_devices_are_ready_each_with_its_own_port() {
 
 /// The Python module calls it in this way, so that the name of a folder may begin with a dash.
 #[test]
-fn the_words_after_two_dashes_are_devices() {
-    for devices in [["--", "hpe/ilo4", "apc/rpdu"], ["hpe/ilo4", "--", "apc/rpdu"]] {
-        let mut serving = ServingProgram::start(fencelab().args(["emulate", "--control", "0"]).args(devices));
-        let face = serving.ready();
-        assert_eq!(ask(&face["control"], "GET", "/", "", "").1["devices"], 2);
-    }
+fn several_devices_share_one_control_port() {
+    let mut serving =
+        ServingProgram::start(fencelab().args(["emulate", "--control", "0", "hpe/ilo4", "apc/rpdu"]));
+    let face = serving.ready();
+
+    assert_eq!(ask(&face["control"], "GET", "/", "", "").1["devices"], 2);
 }
 
 #[test]

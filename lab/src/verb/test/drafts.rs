@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, ReplayDraft};
+use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, RecordedJob, ReplayDraft};
 use fencelab_suites::{CommandPromise, shell_quote};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
@@ -32,7 +32,15 @@ pub(super) struct RecordedDevices {
 impl RecordedDevices {
     /// The drafts are written below `folder`.
     pub(super) fn new(folder: &Path, chosen: &ChosenRecording, promise: CommandPromise) -> Self {
-        let known = learn::devices_switched_by(&chosen.recording.transcript, &wire_marks::known_devices);
+        let transcript = &chosen.recording.transcript;
+        let mut known = learn::devices_switched_by(transcript, &wire_marks::known_devices);
+        // A job of settings alone shows too little for a draft of Redfish.
+        if !["ipmi", "snmp"].contains(&transcript.header.link.protocol.as_str())
+            && !transcript.actions().iter().any(|it| it.kind().switches())
+        {
+            let devices = wire_marks::devices_with("face.redfish").filter(|spec| spec.faces.len() == 1);
+            known.extend(devices.filter(|spec| !RecordedJob::play(spec, transcript).settings.is_empty()));
+        }
         Self {
             folder: folder.to_owned(),
             name: chosen.name.clone(),
@@ -105,9 +113,7 @@ impl Iterator for RecordedDevices {
 
 fn template(recordings: &[NamedTranscript], _: CommandPromise) -> Result<LearnedDevice, String> {
     let learned = learn::learn(recordings, &LearnOptions::default()).map_err(|error| error.to_string())?;
-    // A job may consist of settings alone, and then shows no switching.
-    let mut actions = recordings.iter().flat_map(|named| named.transcript.actions());
-    if learned.proof.serves() || !actions.any(|action| action.kind().switches()) {
+    if learned.proof.serves() {
         Ok(learned)
     } else {
         Err("the learned device does not switch as recorded".to_owned())

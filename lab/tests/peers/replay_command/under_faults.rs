@@ -271,6 +271,21 @@ fn a_reset_of_redfish_is_marked_by_its_type() {
 }
 
 #[test]
+fn a_boot_device_of_redfish_is_a_job_by_itself() {
+    let scripts = Fixture::new();
+    let boot = r#"{"Boot": {"BootSourceOverrideEnabled": "Once", "BootSourceOverrideTarget": "Pxe"}}"#;
+    let call =
+        format!("-sk -u admin:{PASSWORD} -X PATCH --json '{boot}' https://192.0.2.5/redfish/v1/Systems/1");
+    scripts.write("careful", format!("curl --fail {call}"));
+    scripts.write("careless", format!("curl {call}"));
+    let command = |name: &str| format!("sh {}", scripts.path_text(name));
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command("careful"));
+
+    test(&fixture, "--cases 5", &command("careful")).assert_success().assert_prints("writes the boot device");
+    test(&fixture, "--cases 5", &command("careless")).assert_exit(Exit::Findings);
+}
+
+#[test]
 fn a_device_without_a_standard_needs_a_second_recording() {
     let fixture = Fixture::new();
     let transcript = [
