@@ -14,14 +14,14 @@
 //! * [`turns`] groups the chunks of a stream into turns, and masks the passwords that are typed in it.
 //!
 //! ```
-//! use fencelab_transcript::{Kind, Transcript};
+//! use fencelab_transcript::{EventKind, Transcript};
 //! let text = concat!(
 //!     r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"PDU 8"},"link":{"protocol":"telnet","transport":"tcp","port":23}}"#, "\n",
 //!     r#"{"t":0.0,"s":1,"open":{}}"#, "\n",
 //!     r#"{"t":0.25,"s":1,"from":"device","text":"login: "}"#, "\n",
 //! );
 //! let transcript = Transcript::parse("pdu.jsonl", text)?;
-//! assert!(matches!(transcript.events[1].kind, Kind::Say { .. }));
+//! assert!(matches!(transcript.events[1].kind, EventKind::Say { .. }));
 //! assert_eq!(transcript.canonical(), text);
 //! # Ok::<(), fencelab_transcript::Error>(())
 //! ```
