@@ -144,7 +144,7 @@ fn describe_several(outcome: &RunOutcome, pairs: &[PairAnswer]) -> String {
 /// Describes a finding that fails the run, although it is no danger.
 fn describe_failure(gravest: Option<&Finding>, whole: &SafetyVerdict) -> String {
     match gravest {
-        Some(finding) if whole.rating == SafetyRating::Safe => {
+        Some(finding) if whole.rating == SafetyRating::Safe && finding.promise.is_none() => {
             format!("It fences safely, but {}.", finding.title())
         }
         Some(finding) => format!("{}.", capitalise(finding.title().trim_end_matches('.'))),

@@ -4,13 +4,20 @@ use crate::fixture::answers::{FAILED, PASSED, UNDECIDED, assert_agrees_under};
 use crate::fixture::{Exit, Fixture};
 use crate::machine::Machine;
 
-const AGENT: &str = "#!/bin/sh
+const AGENT: &str = r#"#!/bin/sh
 case $1 in
 start) touch /run/up ;;
 stop) rm -f /run/up ;;
 monitor) test -e /run/up || exit 7 ;;
+meta-data)
+  text='<longdesc lang="en">A file</longdesc><shortdesc lang="en">A file</shortdesc>'
+  echo "<resource-agent name='agent'><version>1.0</version>$text<parameters>"
+  echo "<parameter name='unused'>$text<content type='string'/></parameter></parameters><actions>"
+  printf '<action name="%s" timeout="20s"/>' start stop monitor meta-data
+  echo '</actions></resource-agent>' ;;
+*) exit 3 ;;
 esac
-";
+"#;
 
 #[test]
 fn ocf_gives_one_answer_in_all_its_outputs() {

@@ -179,15 +179,15 @@ fn complete_marked_job(device: &mut TestedDevice, chosen: &ChosenRecording, visi
 }
 
 fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
-    // No case could be judged, because each would meet the same blocked write.
-    if !run.output.blocked.changes.is_empty() {
-        let words = format!("the command was not tested: {}", run.output.blocked.describe_paths().join("; "));
-        return Err(VerbError::new(ExitKind::Untested, words));
-    }
-    let Some(hosts) = run.output.blocked.host_list() else { return Ok(()) };
-    let words = format!(
-        "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \
-         command with a --device for each, and test their folder. If it is a service such as a vault, add --host-network"
-    );
+    let blocked = &run.output.blocked;
+    let words = match blocked.host_list() {
+        Some(hosts) => format!(
+            "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \
+             command with a --device for each, and test their folder. If it is a service such as a vault, add --host-network"
+        ),
+        None if blocked.changes.is_empty() => return Ok(()),
+        // No case could be judged, because each would meet the same blocked write.
+        None => format!("the command was not tested: {}", blocked.describe_paths().join("; ")),
+    };
     Err(VerbError::new(ExitKind::Untested, words))
 }

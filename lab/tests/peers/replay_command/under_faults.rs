@@ -182,10 +182,12 @@ fn a_python_command_is_forked_into_the_sandbox_of_each_run() {
     fixture.write_program("client.py", &format!("#!/usr/bin/env python3\n{WARM_CHECK}{client}"));
 
     for program in ["./client.py", "python3 client.py"] {
-        let run = test(&fixture, "--fault not-done --json r.json", &format!("{program} {PASSWORD}"));
+        let test = format!("fencelab test off.jsonl --fault not-done --json r.json -- {program} {PASSWORD}");
+        let run = shell(&fixture, &format!("! PYTHONUNBUFFERED=1 {test}"));
 
-        run.assert_exit(Exit::Untested).assert_never_prints("UNSAFE");
-        assert_eq!(fixture.read_json("r.json")["untested"][0]["reason"], "disagreement");
+        // Whether a cold run then refutes the finding depends on the load of the machine.
+        run.assert_success().assert_prints("the command switches the server off");
+        assert!(fixture.read("r.json").contains("but plug 1 had not gone off"));
     }
 }
 

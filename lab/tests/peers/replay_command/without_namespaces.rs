@@ -71,7 +71,7 @@ fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
 
     for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success), (tidy, Exit::Success)] {
         fixture.write("script", script);
-        let test = "fencelab test off.jsonl --cases 30 -- sh script";
+        let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
 
         Machine::Usual.run(&fixture, test).assert_exit(usual);
         run(&fixture, test).assert_exit(Exit::Untested).assert_prints("could not change");
@@ -85,7 +85,7 @@ fn the_hidden_files_of_the_home_are_private_and_writable() {
     let start = "grep -qx old ~/.cache/old && mkdir -p ~/.cache/a/b && echo new >~/.cache/old || exit 1";
     let careless = format!("{command} off || echo failed >>~/.cache/old");
     let careful = format!("{command} off || touch ~/.failed\ntest ! -e ~/.failed");
-    let test = "fencelab test off.jsonl --cases 30 -- sh script";
+    let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
 
     for (script, exit) in [(careless, Exit::Findings), (careful, Exit::Success)] {
         fixture.write("script", format!("{start}\n{script}"));
@@ -140,8 +140,8 @@ fn a_tested_script_changes_no_mode_or_time_through_a_descriptor() {
     let state = || run(&fixture, "stat -c '%a %Y' data data/disk").text();
     let before = state();
 
-    for machine in Machine::PROTECTED {
-        machine.run(&fixture, "fencelab test off.jsonl --cases 1 -- sh script").assert_prints("1 case");
+    for (machine, words) in [(Machine::Usual, "1 case"), (Machine::WithoutNamespaces, "could not change")] {
+        machine.run(&fixture, "fencelab test off.jsonl --cases 1 -- sh script").assert_prints(words);
         assert_eq!(state(), before);
     }
 }

@@ -133,13 +133,7 @@ impl SearchSpace {
         let named_plugs = plan.plugs_of(spec);
         let varied = variant_in(&plan.shape, spec);
         let spec = varied.as_deref().unwrap_or(spec);
-        let starts = match subject.metadata.actions[..] {
-            // Only a few directed cases begin with the other state.
-            [action] if subject.command.is_some() => {
-                vec![(action, plan.power.unwrap_or(job::usual_start(action)))]
-            }
-            _ => starts(spec, subject, plan)?,
-        };
+        let starts = starts(spec, subject, plan)?;
         let diag = (Action::Diag, plan.power.unwrap_or(Power::On));
         let has_diag = plan.action.is_none()
             && subject.metadata.actions.contains(&Action::Diag)
@@ -470,6 +464,10 @@ pub(super) fn starts(
     subject: &AgentUnderTest,
     plan: &Plan,
 ) -> Result<Vec<(Action, Power)>, NothingToPlay> {
+    if let (Some(_), [action]) = (&subject.command, &subject.metadata.actions[..]) {
+        // Only a few directed cases begin with the other state.
+        return Ok(vec![(*action, plan.power.unwrap_or(job::usual_start(*action)))]);
+    }
     let is_action_wanted = |action: Action| {
         subject.metadata.actions.contains(&action)
             && plan.action.is_none_or(|only| only == action)

@@ -146,7 +146,7 @@ class Trial:
         real_gcd = bootstrap._gcd_import
         streams = []
         for stream in (sys.stdin, sys.stdout, sys.stderr):
-            streams += [stream, stream.buffer, stream.buffer.raw]  # type: ignore[union-attr]
+            streams += [stream, stream.buffer, getattr(stream.buffer, "raw", stream.buffer)]
         environment = {id(part.__code__) for part in vars(type(os.environ)).values() if hasattr(part, "__code__")}
 
         def edge(importer: "str | None", name: str) -> None:

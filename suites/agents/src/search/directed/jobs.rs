@@ -32,7 +32,7 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     let mut cases = Vec::from_iter(
         faults.of_each_write(own).into_iter().map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)),
     );
-    cases.extend(faults.of_last_check(own).into_iter().map(|it| case("last check", usual, None, it)));
+    cases.extend(faults.of_checks(own).into_iter().map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)));
     let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
     for device in &space.further_devices {
@@ -96,24 +96,25 @@ impl<'a> JobFaults<'a> {
         cases
     }
 
-    /// The `on` of a restart is not carried out, and the state cannot be read afterwards.
-    fn of_last_check(&self, job: &DeviceJob) -> Vec<Vec<Fault>> {
-        let commands = &job.writes.commands;
-        if commands.len() < 2 || commands.iter().all(|it| it.0 != PowerCommand::On) {
-            return Vec::new();
+    /// The first command, or the `on` of a restart, is not carried out, and the state cannot be read afterwards.
+    fn of_checks(&self, job: &DeviceJob) -> Vec<Vec<Fault>> {
+        let (commands, not_done) = (&job.writes.commands, Fault::new(FaultKind::NotDone));
+        let mut cases =
+            Vec::from_iter(self.hidden_states().map(|it| vec![not_done.clone(), it.after_order()]));
+        if commands.len() > 1 && commands.iter().any(|it| it.0 == PowerCommand::On) {
+            for mut hidden in self.hidden_states() {
+                hidden.scope.after_on = true;
+                cases.push(vec![not_done.clone().on(RequestKind::Command(PowerCommand::On)), hidden]);
+            }
         }
-        let not_done = Fault::new(FaultKind::NotDone).on(RequestKind::Command(PowerCommand::On));
-        self.hidden_states().map(|it| vec![not_done.clone(), it]).collect()
+        cases
     }
 
-    /// Returns the faults that keep a command from reading the state once it has switched on again.
+    /// Returns the faults that keep a command from reading the state.
     fn hidden_states(&self) -> impl Iterator<Item = Fault> {
         let plainest =
             self.space.singles.iter().filter(|(priority, _)| *priority == 0).map(|(_, fault)| fault);
-        plainest.filter(|fault| fault.kind.entry().has(FaultTrait::HidesState)).map(|fault| {
-            let mut fault = fault.clone().on(RequestKind::Status);
-            fault.scope.after_on = true;
-            fault
-        })
+        let hiding = plainest.filter(|fault| fault.kind.entry().has(FaultTrait::HidesState));
+        hiding.map(|fault| fault.clone().on(RequestKind::Status))
     }
 }
