@@ -94,7 +94,7 @@ fn the_hidden_files_of_the_home_are_private_and_writable() {
     fixture.write("script", format!("echo >~/log\n{command} off"));
     run(&fixture, test).assert_exit(Exit::Untested).assert_prints("/home/log");
 
-    assert_eq!(fixture.list("../home"), [".cache"]);
+    assert_eq!(fixture.list("../home"), [".cache", ".local"], "the second has the stored runs");
     assert_eq!(fixture.list("../home/.cache"), ["old"]);
     assert_eq!(fixture.read("../home/.cache/old"), "old\n");
 }
