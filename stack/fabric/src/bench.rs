@@ -25,6 +25,7 @@ mod replay;
 mod report;
 mod rings;
 mod session;
+mod starting_line;
 mod streams;
 mod subject;
 mod timeout;
@@ -190,10 +191,11 @@ fn measure(
     report.typical_pair = advisor.typical_pair(report);
     measure_pair_parts(plan, report, progress)?;
     measure_cluster_parts(plan, report, progress)?;
-    if plan.has_matrix() {
-        matrix::check_links(plan, report)?;
-    }
-    repeats::measure(plan, advisor, RepeatStage::AtEnd, report, progress)
+    // A dead link would only be repeated in vain, and another may die during the repeats.
+    matrix::check_links(plan, report)?;
+    let has_repeats = !advisor.open_measurements(report, RepeatStage::AtEnd, 0).is_empty();
+    repeats::measure(plan, advisor, RepeatStage::AtEnd, report, progress)?;
+    if has_repeats { matrix::check_links(plan, report) } else { Ok(()) }
 }
 
 /// Runs the parts that use only the typical pair.

@@ -1,7 +1,7 @@
 //! Measures latency, loss and bandwidth between the pairs of hosts.
 //!
 //! The pairs of a round share no host, so they are measured side by side. Each has its own nodes and its own thread,
-//! so a dead link neither delays nor fails the other pairs of its round.
+//! so a dead link does not fail the other pairs of its round. They wait for each other only before a stream.
 
 use std::sync::mpsc::{Sender, channel};
 use std::thread::ScopedJoinHandle;
@@ -14,6 +14,7 @@ use super::pairs::run_ping_pong;
 use super::progress::ProgressTracker;
 use super::report::{FabricReport, RunFigures};
 use super::session::BenchSession;
+use super::starting_line::{Lane, StartingLine};
 use super::streams::{self, BULK_BYTES};
 use super::subject::BenchSubject;
 use crate::load::{PairRole, PingPongLoad, PingPongResult};
@@ -86,12 +87,14 @@ pub(super) fn measure_round(
     progress: &mut ProgressTracker<'_>,
 ) -> Result<(), Error> {
     let (sender, results) = channel();
+    let line = StartingLine::new(round.len());
     std::thread::scope(|scope| {
         let mut threads = Vec::new();
-        for nodes in round.iter().copied() {
-            let subjects = report.working_subjects(subjects, nodes);
-            let sender = sender.clone();
-            threads.push(scope.spawn(move || measure_pair(plan, nodes, subjects, runs, &sender)));
+        for (index, nodes) in round.iter().copied().enumerate() {
+            let working = report.working_subjects(subjects, nodes);
+            let turns = subjects.iter().copied().enumerate().filter(|(_, it)| working.contains(it)).collect();
+            let (sender, lane) = (sender.clone(), line.lane(index));
+            threads.push(scope.spawn(move || measure_pair(plan, nodes, turns, runs, &lane, &sender)));
         }
         drop(sender);
 
@@ -149,6 +152,9 @@ pub(super) fn measure_alone(
 /// # Errors
 /// A node cannot be started or reached.
 pub(super) fn check_links(plan: &BenchPlan, report: &mut FabricReport) -> Result<(), Error> {
+    if !plan.has_matrix() {
+        return Ok(());
+    }
     for round in rounds(plan.settings.nodes) {
         let checked: Vec<_> = std::thread::scope(|scope| {
             let mut threads = Vec::new();
@@ -190,21 +196,23 @@ fn failed_links(
 fn measure_pair(
     plan: &BenchPlan,
     nodes: [NodeId; 2],
-    mut subjects: Vec<BenchSubject>,
+    mut turns: Vec<(usize, BenchSubject)>,
     runs: usize,
+    lane: &Lane<'_>,
     results: &Sender<MeasuredRun>,
 ) -> Result<(), Error> {
     let mut idle_group = None;
-    for _ in 0..runs {
-        for subject in subjects.clone() {
+    for run_number in 0..runs {
+        for (turn, subject) in turns.clone() {
             let mut group = idle_group.take().map_or_else(|| plan.start_nodes(&nodes), Ok)?;
             let mut pair = RunningPair { plan, nodes, subject, group: &mut group, linked: None };
-            let (run, linked) = (pair.run(), pair.linked);
+            let run = pair.run(&|sender| lane.wait_for_others([run_number, turn, sender]));
+            let linked = pair.linked;
             match run {
                 Ok(_) => idle_group = Some(group),
                 Err(Error::Stopped) => return Err(Error::Stopped),
                 // The nodes are in an unknown state now, so the next run gets new ones.
-                Err(_) => subjects.retain(|other| *other != subject),
+                Err(_) => turns.retain(|(other, _)| *other != turn),
             }
             // The receiver lives until all pairs have ended.
             let _ = results.send(MeasuredRun { nodes, subject, linked, run });
@@ -223,10 +231,11 @@ struct RunningPair<'a> {
 }
 
 impl RunningPair<'_> {
-    fn run(&mut self) -> Result<PairRun, Error> {
+    /// `before_stream` gets the number of the sender, when all that remains is to start its stream.
+    fn run(&mut self, before_stream: &dyn Fn(usize)) -> Result<PairRun, Error> {
         let ping = self.ping(PING_PONG)?;
         let full_frames = Some(self.full_frames()?);
-        let streams = [self.stream_from(0)?, self.stream_from(1)?];
+        let streams = [self.stream_from(0, before_stream)?, self.stream_from(1, before_stream)?];
         Ok(PairRun {
             ping,
             full_frames,
@@ -242,7 +251,7 @@ impl RunningPair<'_> {
             PairProbe::Ping => runs.pings.push(self.ping(PING_PONG)?),
             PairProbe::FullFrames => runs.full_frames.push(self.full_frames()?),
             PairProbe::Stream(sender) => {
-                runs.gigabits_per_s[sender].push(figure(&self.stream_from(sender)?, "gigabits_per_s"));
+                runs.gigabits_per_s[sender].push(figure(&self.stream_from(sender, &drop)?, "gigabits_per_s"));
             }
         }
         Ok(())
@@ -273,16 +282,18 @@ impl RunningPair<'_> {
     }
 
     /// Streams over a new link, so that nothing is left of the stream before.
-    fn stream_from(&mut self, sender: usize) -> Result<RunFigures, Error> {
+    fn stream_from(&mut self, sender: usize, before_stream: &dyn Fn(usize)) -> Result<RunFigures, Error> {
         self.describe_nodes()?;
         let bytes = stream_bytes(self.subject.kind, self.mtu());
         let mut load = streams::load_to(1 - sender, bytes, self.plan.matrix_seconds());
 
         let results = if self.subject.kind == TransportKind::Rc && self.group.is_up_to_date() {
             self.link(load.bytes, LinkShape::QueuePairs(1, MemoryOrder::Relaxed))?;
+            before_stream(sender);
             streams::stream_without_copies(self.group, load)?
         } else {
             load.bytes = self.link(load.bytes, LinkShape::Messages)?;
+            before_stream(sender);
             streams::stream(self.group, load, DRAIN_TIME)?
         };
         Ok(streams::figures(results, None))

@@ -123,6 +123,10 @@ impl BaselineComparison {
         if now.is_incomplete() {
             comparison.not_compared.push(String::from("the rest of this run, which is incomplete"));
         }
+        if before.broken_off.is_some() {
+            let why = "all that the baseline lacks because it is incomplete; measure a new baseline";
+            comparison.not_compared.push(why.to_owned());
+        }
         if let Some(pair) = &comparison.only_pair {
             comparison.notes.push(format!(
                 "The baseline has no results for each pair of hosts, so latency and bandwidth are \

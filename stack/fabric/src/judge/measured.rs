@@ -2,12 +2,12 @@
 
 use super::busy_warning;
 use super::change::{
-    CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement,
+    CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement, best_run,
 };
 use super::loss::{self, LossCount};
 use crate::bench::{
-    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, Repeatable,
-    TransportResults, median,
+    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, RUNS_MIN,
+    Repeatable, TransportResults, median,
 };
 use crate::transport::{TransportKind, WaitMode};
 
@@ -145,7 +145,7 @@ impl<'a> MeasuredTransport<'a> {
     }
 
     /// Judges a stream by the runs in which the other pairs of its round were sending too. Returns a verdict only if
-    /// those clearly miss a target that the stream reaches alone, as they do behind a narrow uplink.
+    /// all of those miss a target that the stream reaches alone, as they do behind a narrow uplink.
     pub(super) fn judge_crowding(
         self,
         pair: &HostPair,
@@ -154,8 +154,12 @@ impl<'a> MeasuredTransport<'a> {
     ) -> Option<Judgement> {
         let in_rounds = runs_in_rounds(pair, sender);
         let alone = median(pair.alone.gigabits_per_s[sender].clone())?;
-        if !(target.accepts(alone.recip()) && target.is_far_from(&in_rounds.costs)) {
+        if !target.accepts(alone.recip()) || target.accepts(best_run(&in_rounds.costs)) {
             return None;
+        }
+        // A narrow miss counts only once the round has been repeated.
+        if !target.is_far_from(&in_rounds.costs) && in_rounds.costs.len() <= RUNS_MIN {
+            return Some(Judgement::plain(FabricChange::Undecided));
         }
         let evidence = self.evidence(&Repeatable::Round(pair.hosts.clone()), true, stream_costs);
         Some(target.judge(&in_rounds, &evidence))

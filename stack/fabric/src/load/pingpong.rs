@@ -1,7 +1,7 @@
 //! Measures latency as perftest, qperf and sockperf do: one node sends a message, and another sends it back
 //! at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quanta::Instant;
@@ -13,9 +13,9 @@ use crate::transport::{Destination, Error, NodeId, Transport, TransportCounters}
 
 /// The time after which an unanswered message counts as lost.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
-/// After this many lost messages in a row, the link is taken for dead.
-const LOST_IN_A_ROW_MAX: u32 = 10;
-/// In a ping-pong with a time limit, the shortest wait for an answer before the next message is sent.
+/// After this silence, the link is taken for dead.
+const DEAD_AFTER: Duration = Duration::from_secs(10);
+/// In a ping-pong with a time limit or after a loss, the shortest wait for an answer before the next message is sent.
 const PATIENCE_MIN: Duration = Duration::from_millis(5);
 /// Fewer round trips cannot show a loss. To reach them, such a ping-pong may take this multiple of its time.
 const ROUNDS_MIN: u64 = 100;
@@ -97,7 +97,9 @@ fn ask(
     let mut buffer = vec![0; load.bytes + 1];
     let mut start = Instant::now();
     let mut usage = ResourceUsage::now();
-    let mut lost_in_a_row = 0;
+    let mut unanswered = BTreeSet::new();
+    let mut patience = ANSWER_LIMIT;
+    let mut last_answer = start;
     for round in 0..load.warm_up + load.iterations {
         if control.is_stopped() {
             break;
@@ -108,20 +110,26 @@ fn ask(
         mark(&mut message, round);
         let sent = Instant::now();
         transport.send(Destination::Node(load.peer), &message)?;
-        let is_answered = await_mark(transport, &mut buffer, &message)?;
+        let is_answered = await_mark(transport, &mut buffer, &message, (sent, patience), &mut unanswered)?;
         let round_trip = sent.elapsed();
-        lost_in_a_row = if is_answered { 0 } else { lost_in_a_row + 1 };
-        if lost_in_a_row == LOST_IN_A_ROW_MAX {
+        if is_answered {
+            last_answer = sent;
+        } else {
+            unanswered.insert(round);
+        }
+        if !is_answered && last_answer.elapsed() >= DEAD_AFTER {
             return Err(Error::Unfit(format!(
-                "no message was answered in {LOST_IN_A_ROW_MAX} tries; check the MTU of each link, and the firewalls"
+                "no message was answered for {} s; check the MTU of each link, and the firewalls",
+                DEAD_AFTER.as_secs()
             )));
         }
-        if !is_answered {
-            result.lost += 1;
-        } else if round >= load.warm_up {
+        // A whole second for each loss would keep a bad cable busy for minutes. A late answer still counts as no loss.
+        patience = if unanswered.is_empty() { ANSWER_LIMIT } else { next_patience(is_answered, round_trip) };
+        if is_answered && round >= load.warm_up {
             result.latency.record(u64::try_from(round_trip.as_nanos() / 2).unwrap_or(u64::MAX));
         }
     }
+    result.lost = unanswered.len() as u64;
     result.seconds = start.elapsed().as_secs_f64();
     result.usage = ResourceUsage::now().since(usage);
     Ok(result)
@@ -166,10 +174,8 @@ fn ask_for(
             }
         }
 
-        // The wait adapts as that of TCP does, so that a slow link gets no queue of messages.
         let is_answered = !unanswered.contains_key(&round);
-        let next_patience = if is_answered { sent.elapsed() * 4 } else { patience * 2 };
-        patience = next_patience.clamp(PATIENCE_MIN, ANSWER_LIMIT);
+        patience = next_patience(is_answered, if is_answered { sent.elapsed() } else { patience });
         let rounds = (round + 1).saturating_sub(load.warm_up);
         let limit = if rounds < ROUNDS_MIN { duration.saturating_mul(OVERTIME) } else { duration };
         let is_over = rounds > 0 && (rounds >= load.iterations || start.elapsed() >= limit);
@@ -183,6 +189,11 @@ fn ask_for(
     Ok(result)
 }
 
+/// Returns the wait for the next answer. It adapts as that of TCP does, so that a slow link gets no queue of messages.
+fn next_patience(was_answered: bool, waited: Duration) -> Duration {
+    (waited * if was_answered { 4 } else { 2 }).clamp(PATIENCE_MIN, ANSWER_LIMIT)
+}
+
 /// Writes the number of the round into the first eight bytes of a message. A shorter message gets no mark.
 fn mark(message: &mut [u8], round: u64) {
     if let Some(prefix) = message.first_chunk_mut::<8>() {
@@ -190,16 +201,26 @@ fn mark(message: &mut [u8], round: u64) {
     }
 }
 
-/// Waits for the message with this mark. Late messages of earlier rounds and those of another length are
-/// skipped.
-fn await_mark(transport: &mut dyn Transport, buffer: &mut [u8], message: &[u8]) -> Result<bool, Error> {
-    let mut start = None;
+/// Waits for the message with this mark. Messages of another length are skipped, and the late answer of an earlier round
+/// is taken out of `unanswered`.
+fn await_mark(
+    transport: &mut dyn Transport,
+    buffer: &mut [u8],
+    message: &[u8],
+    (sent, patience): (Instant, Duration),
+    unanswered: &mut BTreeSet<u64>,
+) -> Result<bool, Error> {
     loop {
-        match transport.receive(buffer, ANSWER_LIMIT)? {
+        match transport.receive(buffer, patience)? {
             Some(received) if is_answer(buffer, received.bytes, message) => return Ok(true),
-            // A transport may return before its timeout.
-            _ if start.get_or_insert_with(Instant::now).elapsed() >= ANSWER_LIMIT => return Ok(false),
+            Some(received) if received.bytes == message.len() => {
+                unanswered.remove(&buffer.first_chunk().copied().map_or(u64::MAX, u64::from_le_bytes));
+            }
             _ => {}
+        }
+        // A transport may return before its timeout.
+        if sent.elapsed() >= patience {
+            return Ok(false);
         }
     }
 }

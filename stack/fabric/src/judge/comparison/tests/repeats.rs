@@ -115,6 +115,29 @@ fn pairs_that_are_slow_only_together_share_an_uplink() {
 }
 
 #[test]
+fn an_uplink_that_is_only_a_little_too_narrow_does_not_pass() {
+    let mut now = changed(&[1, 2], |run| run.gigabits_per_s[0] = 5.0);
+    for pair in &mut now.transports[0].pairs[1..] {
+        pair.runs[0].gigabits_per_s[0] = 6.0;
+        pair.alone.gigabits_per_s[0] = vec![8.0];
+    }
+    add_controls(&mut now, &[30.0; 3]);
+    assert!(answer(&report(), &now).starts_with("UNDECIDED"));
+
+    now.transports[0].pairs[1..].iter_mut().for_each(|pair| pair.runs.extend_from_within(..));
+
+    assert!(answer(&report(), &now).starts_with("WORSE"));
+}
+
+#[test]
+fn nothing_passes_against_an_interrupted_baseline() {
+    let mut before = report();
+    before.broken_off = Some(String::from("interrupted"));
+
+    assert!(answer(&before, &report()).starts_with("UNDECIDED"));
+}
+
+#[test]
 fn strict_fails_for_an_outlier_that_the_baseline_had_too() {
     let both = with_slow_sender();
     let verdict = |is_strict| BaselineComparison::new(&both, &both, is_strict).verdict;
