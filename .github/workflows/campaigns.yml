@@ -56,7 +56,7 @@ jobs:
           path: |
             xtask/known-bugs.jsonl
             docs/safety.md
-            stack/cluster/check/unsafe-bugs.jsonl
+            suites/check/unsafe-bugs.jsonl
             transcripts/corpus/expected.toml
             target/fuzz/runs
             !target/fuzz/runs/*/corpus

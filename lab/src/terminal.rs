@@ -1,5 +1,6 @@
 //! Formats text for a terminal: colours, and lines that fit its width.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io::IsTerminal;
 use std::path::Path;
@@ -115,26 +116,17 @@ pub(crate) fn table<T: Into<comfy_table::Cell>>(
 pub(crate) fn wrap_text(text: &str, indent: usize, width: Option<u16>) -> String {
     /// A narrower column than this is harder to read than lines that the terminal breaks.
     const NARROWEST: usize = 20;
-    let available = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub(indent));
+    let available = width.map_or(0, |width| usize::from(width).saturating_sub(indent));
     if available < NARROWEST {
         return text.to_owned();
     }
-    let mut lines = String::new();
-    let mut used = 0;
-    for (index, word) in text.split(' ').enumerate() {
-        let length = word.chars().count();
-        if used > 0 && used + 1 + length > available {
-            lines += "\n";
-            lines += &" ".repeat(indent);
-            used = 0;
-        } else if index > 0 {
-            lines.push(' ');
-            used += 1;
-        }
-        lines += word;
-        used += length;
-    }
-    lines
+    wrap_words(text, available).join(&format!("\n{}", " ".repeat(indent)))
+}
+
+/// Breaks a text into lines of this width, and only at its spaces.
+pub(crate) fn wrap_words(text: &str, width: usize) -> Vec<Cow<'_, str>> {
+    let options = textwrap::Options::new(width).break_words(false);
+    textwrap::wrap(text, options.word_splitter(textwrap::WordSplitter::NoHyphenation))
 }
 
 /// Like [`wrap_text`], but for untrusted text such as an agent's output. It escapes control characters and

@@ -1,6 +1,8 @@
 //! Tables for a terminal. They wrap between words and drop columns, but they never split a word.
 
-use crate::terminal::wrap_text;
+use textwrap::core::display_width;
+
+use crate::terminal::{wrap_text, wrap_words};
 
 /// The space between two columns.
 const GAP: usize = 3;
@@ -137,13 +139,13 @@ impl TextTable {
 
     /// Draws the lines of one row.
     fn draw(&self, row: &[String], columns: &[ColumnLayout], repeats_name: bool) -> String {
-        let cells = Vec::from_iter(columns.iter().map(|column| wrap(&row[column.index], column.width)));
+        let cells = Vec::from_iter(columns.iter().map(|column| wrap_words(&row[column.index], column.width)));
         let mut text = String::new();
         for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
             let mut parts = Vec::new();
             for (column, cell) in columns.iter().zip(&cells) {
                 let name = cell.first().filter(|_| repeats_name && column.index == 0);
-                let words = cell.get(line).or(name).map_or("", String::as_str);
+                let words = cell.get(line).or(name).map_or("", AsRef::as_ref);
                 let padding = " ".repeat(column.width.saturating_sub(display_width(words)));
                 let is_right = self.right_aligned.contains(&column.index);
                 parts.push(if is_right { padding + words } else { format!("{words}{padding}") });
@@ -157,35 +159,6 @@ impl TextTable {
 /// Returns the width of a table with these columns.
 fn table_width(columns: &[ColumnLayout]) -> usize {
     BORDERS + columns.iter().map(|column| column.width).sum::<usize>() + GAP * columns.len().saturating_sub(1)
-}
-
-/// Breaks a cell into lines. `width` is at least that of its longest word.
-fn wrap(cell: &str, width: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    for paragraph in cell.split('\n') {
-        let mut words = paragraph.split(' ');
-        let mut line = words.next().unwrap_or_default().to_owned();
-        for word in words {
-            let longer = format!("{line} {word}");
-            if display_width(&longer) <= width {
-                line = longer;
-            } else {
-                lines.push(std::mem::replace(&mut line, word.to_owned()));
-            }
-        }
-        lines.push(line);
-    }
-    lines
-}
-
-/// Returns the number of terminal columns that a line takes. A Chinese character takes two, for example.
-fn display_width(line: &str) -> usize {
-    if line.is_ascii() {
-        return line.len();
-    }
-    // comfy-table knows the widths of Unicode, but offers them only for a table.
-    let widths = comfy_table::Table::new().add_row([line]).column_max_content_widths();
-    widths.into_iter().map(usize::from).sum()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use fencelab_secrets::fields::hashed::is_whole_hash;
 use fencelab_transcript::Side;
+use memchr::memmem::find;
 
 /// The greeting of a NETIO (KSHELL), after which the client sends `login USER PASSWORD`.
 const KSHELL: &[u8] = b"100 HELLO ";
@@ -67,10 +68,6 @@ fn ribcl(bytes: &[u8]) -> Option<Range<usize>> {
     let start = word + bytes.get(word..)?.iter().position(|byte| *byte == b'"')? + 1;
     let length = bytes.get(start..)?.iter().position(|byte| *byte == b'"')?;
     (length > 0).then_some(start..start + length)
-}
-
-fn find(bytes: &[u8], words: &[u8]) -> Option<usize> {
-    bytes.windows(words.len()).position(|window| window == words)
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ from pathlib import Path
 import table
 from experiments import CONTROL, EXPERIMENTS, Agent, Experiment, Lab, Run, experiments_for, find_agents, save
 
-TABLE = Path(__file__).resolve().parents[2] / "stack/cluster/check/signatures.tsv"
+TABLE = Path(__file__).resolve().parents[2] / "suites/check/signatures.tsv"
 # The newest agents are not compiled, and their fence_ibmz does not run with their urllib3. The installed ones teach
 # in their place, and so are not measured.
 INSTALLED_TEACHERS = {"fence_ibmz", "fence_xvm"}

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use fencelab_base::position::TextPosition;
-use fencelab_base::spelling::EditMetric;
+use fencelab_base::spelling;
 
 /// An error in a device folder. It is shown as `file:line:column: problem; hint`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,10 +81,10 @@ pub(crate) fn suggest<'a>(
     if all.is_empty() { None } else { Some(format!("available: {}", all.join(", "))) }
 }
 
-/// Returns the Levenshtein distance in characters. Words are cut at 64 characters, so that a huge one does not take long.
+/// Returns the number of edits between two words. Words are cut at 64 characters, so that a huge one does not take long.
 fn distance(a: &str, b: &str) -> usize {
     let cut = |word: &str| word.chars().take(64).collect::<String>();
-    EditMetric::Levenshtein.distance(&cut(a), &cut(b))
+    spelling::distance(&cut(a), &cut(b))
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 mod align;
 mod answers;
 mod audit;
-pub(crate) mod exec;
 mod grid;
 mod model;
 mod orders;
@@ -18,6 +17,7 @@ mod rehearsal;
 mod repeated_lists;
 mod roster;
 mod serial;
+pub(crate) mod sessions;
 mod steps;
 mod tables;
 mod template;

@@ -11,6 +11,7 @@ mod read;
 mod rules;
 mod write;
 
+pub(crate) use power::first_reading;
 pub(crate) use proof::{ask_once, send_writes};
 
 use std::path::Path;

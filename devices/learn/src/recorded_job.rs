@@ -86,6 +86,17 @@ impl RecordedJob {
         Self { commands: Vec::from_iter(command.map(|it| (it, plug.to_owned()))), settings: Vec::new() }
     }
 
+    /// Returns the power that the BMC of a recording has reported before any power command.
+    #[must_use]
+    pub fn first_reading(transcript: &Transcript) -> Option<Power> {
+        if transcript.header.link.protocol == "ipmi" {
+            return ipmi::first_reading(&IpmiScript::from_transcript(transcript));
+        }
+        let named = NamedTranscript { name: String::new(), transcript: transcript.clone() };
+        let exchanges = HttpRecording::from_transcript(&named).exchanges;
+        exchanges.iter().take_while(|exchange| !exchange.is_reset()).find_map(|exchange| exchange.own_power())
+    }
+
     /// Returns whether the command has written nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -158,8 +169,7 @@ fn play_ipmi(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Device {
 fn play_redfish(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Device {
     let named = NamedTranscript { name: String::new(), transcript: transcript.clone() };
     let exchanges = HttpRecording::from_transcript(&named).exchanges;
-    let mut before_writes = exchanges.iter().take_while(|exchange| !exchange.is_reset());
-    let first_reading = before_writes.find_map(|exchange| exchange.own_power());
+    let first_reading = RecordedJob::first_reading(transcript);
 
     let mut client = HttpReplayClient::new(device_at_start(spec, transcript, first_reading), 0);
     let writes = exchanges.iter().filter(|it| it.request.method != "GET" && it.response.status < 400);

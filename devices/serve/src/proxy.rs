@@ -5,6 +5,7 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
+use fencelab_base::address::split_port;
 use fencelab_devices::spec::SandboxSpec;
 use fencelab_wire::http::{Request, RequestParser, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -84,10 +85,8 @@ fn decide(mut request: Request, sandbox: &SandboxSpec, device: SocketAddr) -> Pr
         return ProxyAction::Refuse(400);
     };
     let (authority, path) = url.split_at(url.find(['/', '?']).unwrap_or(url.len()));
-    let with_port = authority.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
-    let host = with_port.map_or(authority, |(host, _)| host);
-    let is_device =
-        if with_port.is_some() { authority.parse() == Ok(device) } else { host.parse() == Ok(device.ip()) };
+    let (host, port) = split_port(authority).unwrap_or((authority, None));
+    let is_device = host.parse() == Ok(device.ip()) && port.is_none_or(|port| port == device.port());
     if !is_device && !sandbox.has_host(host) {
         tracing::debug!(host, "the emulated proxy has refused a host");
         return ProxyAction::Refuse(403);

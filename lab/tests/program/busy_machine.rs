@@ -13,7 +13,8 @@ const TEST: &str = "test ./fence_mine apc/rpdu-cli --suite properties --property
                     --power on --fault= --option login_timeout=120 --option shell_timeout=120 \
                     --json report.json --html report.html";
 const LIE_IN_VIRTUAL_TIME: &str = "[[ ${FENCELAB_CLOCK-} ]] && return";
-const TIME_OUT: &str = "kill -STOP $PPID; sleep 1; kill -CONT $PPID; fail 'timed out'";
+/// It waits with `read`. Without namespaces, `sleep` could not start while fencelab is stopped.
+const TIME_OUT: &str = "coproc { read -r; }; kill -STOP $PPID; read -rt 1 <&$COPROC; kill -CONT $PPID; kill $COPROC_PID; fail 'timed out'";
 const REASON: &str = "the machine was too busy and delayed the real-time repetition by";
 
 /// Returns a folder with the sample agent, which runs these lines in place of its power command.

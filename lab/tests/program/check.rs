@@ -64,7 +64,7 @@ fn show_prints_a_saved_report() {
 fn show_prints_all_that_the_check_has_printed() {
     let fixture = Fixture::new();
     fixture.copy("docs/examples/broken-cluster/cib.xml", "cib.xml");
-    fixture.copy("stack/cluster/check/tests/logs/2.1-journal/password.log", "log");
+    fixture.copy("suites/check/tests/logs/2.1-journal/password.log", "log");
     let run = fixture.run("check --no-rehearsal cib.xml log --verbose --json check.json");
 
     let shown = fixture.run("show check.json");
@@ -103,7 +103,7 @@ fn a_long_result_fits_one_screen_and_ends_with_the_next_command() {
         )
     };
     fixture.write("many", format!("pcs cluster setup c{nodes}\n{}", String::from_iter((1..=40).map(device))));
-    fixture.copy("stack/cluster/check/tests/logs/2.1-journal/second-level.log", "log");
+    fixture.copy("suites/check/tests/logs/2.1-journal/second-level.log", "log");
 
     for input in ["many", "log", "many log"] {
         let run = fixture.run(&format!("check --no-rehearsal {input}"));

@@ -30,7 +30,7 @@ fn the_exit_code_is_the_verdict_and_no_output_has_a_password() {
 
 #[test]
 fn the_configurations_after_the_guides_pass_with_the_installed_agents() {
-    let guides = fs::read_dir(workspace().join("stack/cluster/check/tests/guides")).unwrap();
+    let guides = fs::read_dir(workspace().join("suites/check/tests/guides")).unwrap();
     let guides: Vec<_> = guides.map(|entry| entry.unwrap().path()).collect();
     assert!(guides.len() >= 12);
     for guide in guides {

@@ -37,17 +37,10 @@ pub(crate) fn with_address(target: &LinkTarget, address: &str) -> LinkTarget {
     LinkTarget { host: host.to_owned(), port: port.unwrap_or(target.port), family }
 }
 
-/// Splits `host`, `host:port`, `[address]` or `[address]:port`. Returns `None` for any other form.
+/// Splits an address on a network. Returns `None` for a path, an empty host or the port 0.
 pub(crate) fn split_port(text: &str) -> Option<(&str, Option<u16>)> {
-    let (host, rest) = match text.strip_prefix('[') {
-        Some(rest) => rest.split_once(']')?,
-        None => text.split_at(text.find(':').unwrap_or(text.len())),
-    };
-    let port = match rest {
-        "" | ":" => None,
-        rest => Some(rest.strip_prefix(':')?.parse().ok().filter(|port| *port != 0)?),
-    };
-    (!host.is_empty() && !host.contains('/')).then_some((host, port))
+    let (host, port) = fencelab_base::address::split_port(text)?;
+    (!host.is_empty() && !host.contains('/') && port != Some(0)).then_some((host, port))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! [`run_plan`] takes a [`Plan`] and returns a [`Report`]. The work is done in five layers, and each uses only those before it:
 //!
 //! 1. [`model`] holds the data: cases, runs, timelines, verdicts and findings.
-//! 2. [`exec`] runs one case: in memory, as a process, or on hardware.
+//! 2. [`execution`] runs one case: in memory, as a process, or on hardware.
 //! 3. [`check`] has the definition and the checker of each property. It uses only the model.
 //! 4. `search` chooses cases, shrinks those that fail, and keeps the journal.
 //! 5. [`report`] puts the results together.
@@ -11,18 +11,18 @@
 //! On top of them, `runner` plays the suites of a plan.
 
 pub mod check;
-pub mod exec;
+pub mod execution;
 pub mod model;
 pub mod report;
 mod runner;
 mod search;
 
-pub use exec::admission::{TRUST_VARIABLE, advice as restriction_advice};
-pub use exec::agent_runner::{AgentJob, AgentRunner};
-pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
-pub use exec::stop::StopHandle;
-pub use exec::tested_command::{DeviceVisit, HealthyRun, TestedCommand};
-pub use exec::tested_device::TestedDevice;
+pub use execution::admission::{TRUST_VARIABLE, advice as restriction_advice};
+pub use execution::agent_runner::{AgentJob, AgentRunner};
+pub use execution::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
+pub use execution::stop::StopHandle;
+pub use execution::tested_command::{DeviceVisit, HealthyRun, TestedCommand};
+pub use execution::tested_device::TestedDevice;
 pub use fencelab_exec::sandbox::agents::advice as network_advice;
 pub use model::agent::{Agent, AgentChoice};
 pub use model::basis::ConditionSource;

@@ -99,7 +99,7 @@ def isolate() -> None:
 
 def replace_agents(cibs: list[Path]) -> None:
     """Hides every fence agent behind one that has its metadata, and knows every node that it may."""
-    shutil.copy(Path(__file__).resolve().parents[3] / "stack/cluster/check/plugins.tsv", WORK)
+    shutil.copy(Path(__file__).resolve().parents[3] / "suites/check/plugins.tsv", WORK)
     used = {"fence_legacy"}
     for cib in cibs:
         types = (it.get("type", "") for it in ElementTree.parse(cib).iterfind(".//*[@class='stonith']"))

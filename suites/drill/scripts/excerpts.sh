@@ -1,7 +1,7 @@
 #!/bin/bash
-# Makes the excerpts in stack/cluster/check/tests/logs from the logs that logs.sh has saved in the folder $1.
+# Makes the excerpts in suites/check/tests/logs from the logs that logs.sh has saved in the folder $1.
 set -euo pipefail
-tests=$(dirname "$(realpath "$0")")/../../../stack/cluster/check/tests/logs
+tests=$(dirname "$(realpath "$0")")/../../../suites/check/tests/logs
 wanted='fenced.*(Client|Requesting|Operation|eligible|Refreshing|stderr|Delaying|Received)|TOTEM.*(processor|left)|scheduled|[Qq]uorum (acq|is)'
 wanted+='| fence_\w+\[[0-9]+\]: |schedulerd.*(warning|error|Fence)|controld.*(Peer|[Ff]encing \(|unfenced|alleged|giving|Result of (start|stop|monitor))'
 

@@ -25,10 +25,10 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_base::timeout::parse_seconds;
 use fencelab_check::{CheckReport, ClusterTool, ClusterWiring, NodeReport, WiredRace};
 use fencelab_cib::Element;
 use fencelab_devices::DeviceSpec;
-use fencelab_fenced::device::parse_seconds;
 
 use self::addresses::{AddressBook, is_host_name};
 use self::cib::DrillCib;

@@ -20,7 +20,7 @@ use fencelab_base::sync::lock;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, Fault, PowerCommand};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, Network, PtyEndpoint};
-use fencelab_suites::exec::arguments::TargetAddress;
+use fencelab_suites::execution::arguments::TargetAddress;
 use fencelab_suites::model::run::DeviceRequest;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::SecretScan;

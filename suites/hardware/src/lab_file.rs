@@ -10,6 +10,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use fencelab_base::address::split_port;
 use fencelab_devices::corpus::Corpus;
 use fencelab_devices::{DeviceLabels, DeviceLogin, DeviceSpec, SiteVariation};
 use fencelab_link::LinkTarget;
@@ -462,11 +463,6 @@ fn parse_beats_address(text: &str) -> Option<SocketAddr> {
 }
 
 fn parse_target(address: &str, default_port: u16) -> Option<LinkTarget> {
-    let (host, port) = match address.rsplit_once(':') {
-        Some((host, port)) if !address.starts_with('/') && (!host.contains(':') || host.ends_with(']')) => {
-            (host, port.parse().ok()?)
-        }
-        _ => (address, default_port),
-    };
-    (!host.is_empty()).then(|| LinkTarget::new(host.trim_matches(['[', ']']), port))
+    let (host, port) = split_port(address)?;
+    (!host.is_empty()).then(|| LinkTarget::new(host, port.unwrap_or(default_port)))
 }

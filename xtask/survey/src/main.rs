@@ -24,7 +24,7 @@ use self::replay::CaseSelection;
 use self::stored_report::StoredReport;
 
 const TABLE: &str = "docs/safety.md";
-const RECORDS: &str = "stack/cluster/check/unsafe-bugs.jsonl";
+const RECORDS: &str = "suites/check/unsafe-bugs.jsonl";
 const BUG_LIST: &str = "transcripts/corpus/expected.toml";
 
 #[derive(Parser)]

@@ -13,7 +13,7 @@ use crate::{newest, tools};
 const FILES: [&str; 4] = [
     "xtask/known-bugs.jsonl",
     "docs/safety.md",
-    "stack/cluster/check/unsafe-bugs.jsonl",
+    "suites/check/unsafe-bugs.jsonl",
     "transcripts/corpus/expected.toml",
 ];
 

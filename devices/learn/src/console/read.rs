@@ -171,7 +171,7 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
         }
         let acts = story::acts(&name, &named.transcript);
         let actions = ActionIndex::new(&acts);
-        for session in super::exec::sessions(&named.transcript) {
+        for session in super::sessions::sessions(&named.transcript) {
             let visit = visit(file, carrier, &name, &actions, &session);
             if !visit.steps.is_empty() || !visit.login.is_empty() {
                 read.visits.push(visit);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fencelab_devices::protocol::ipmi::replay::script::IpmiScript;
 use fencelab_wire::ipmi::CompletionCode;
 
 use crate::follow;
@@ -81,6 +82,18 @@ pub(super) const PLUG: &str = "system";
 /// Returns the power bit of a chassis status (IPMI 2.0, table 28-3).
 pub(super) fn power_in(data: &[u8]) -> Option<Power> {
     data.first().map(|byte| if byte & 1 == 1 { Power::On } else { Power::Off })
+}
+
+/// Returns the power in the first chassis status, unless a power command came before it.
+pub(crate) fn first_reading(script: &IpmiScript) -> Option<Power> {
+    let exchanges = script.sessions.iter().flat_map(|session| &session.exchanges);
+    let commands = exchanges.map(|it| (CommandId { netfn: it.request.netfn.0, cmd: it.request.command }, it));
+    let statuses = commands.take_while(|(command, _)| *command != CommandId::CHASSIS_CONTROL);
+    let mut answers =
+        statuses.filter(|(command, _)| *command == CommandId::CHASSIS_STATUS).flat_map(|(_, it)| &it.answer);
+    answers
+        .find(|(response, _)| response.completion.is_ok())
+        .and_then(|(response, _)| power_in(&response.data))
 }
 
 /// Returns the power that an order leads to.

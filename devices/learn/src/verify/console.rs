@@ -13,7 +13,6 @@ use super::comparison::Comparison;
 use super::comparison::DifferenceWeight::{Lacking, Switching, Version};
 use super::dialogue::{self, Coverage, DialogueVerifier, PlayedPowers, quoted};
 use super::wording::{self, FixedWording, is_same_prompt, prompt};
-use crate::console::exec;
 use crate::device::NamedTranscript;
 use crate::error::LearnError;
 use crate::trial::Trial;
@@ -40,7 +39,7 @@ pub(super) fn compare(
     }
     let is_ssh = [carrier, Some(face.carrier)].contains(&Some(ConsoleCarrier::Ssh));
     let mut coverage = Coverage::default();
-    for recording in &exec::sessions(&named.transcript) {
+    for recording in &crate::console::sessions::sessions(&named.transcript) {
         let mut session = ConsoleSession::new(recording);
         if Trial::of(named) == Some(Trial::WrongLogin) {
             // The device is asked with the right password, so only the prompts of the login can agree.

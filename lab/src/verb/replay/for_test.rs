@@ -43,17 +43,17 @@ pub(crate) fn choose_for_test(
     let mut devices = Vec::from_iter(transcripts.iter().filter(|other| other.is_recorded_with(found)));
     devices.sort_by_key(|device| device.place());
     let job_count = devices.len();
-    if found.place().is_some() {
-        let mut single = Vec::from_iter(transcripts.iter().filter(|it| it.place().is_none()));
-        single.sort_by_key(|it| kind(it) != kind(found));
-        for fallback in single {
-            if !devices.iter().any(|device| address(device) == address(fallback)) {
-                devices.push(fallback);
-            }
+    let mut single = Vec::from_iter(transcripts.iter().filter(|it| it.place().is_none()));
+    single.sort_by_key(|it| kind(it) != kind(found));
+    // The recordings of a single device may differ in their address, but not in their protocol.
+    single.retain(|it| found.place().is_some() || protocol(it) != protocol(found));
+    for fallback in single {
+        if !devices.iter().any(|device| address(device) == address(fallback)) {
+            devices.push(fallback);
         }
     }
 
-    let is_rack = found.place().is_some();
+    let is_rack = found.place().is_some() || devices.len() > 1;
     let chosen = devices.into_iter().enumerate().map(|(position, device)| {
         let client = command.client(device);
         let of_device = transcripts.iter().filter(|other| !is_rack || address(other) == address(device));
@@ -109,6 +109,10 @@ fn choose_run<'a>(
 
 fn kind(found: &FoundTranscript) -> Option<ActionKind> {
     found.transcript.actions().first().map(|action| action.kind())
+}
+
+fn protocol(found: &FoundTranscript) -> &str {
+    &found.transcript.header.link.protocol
 }
 
 fn address(found: &FoundTranscript) -> impl PartialEq + use<'_> {

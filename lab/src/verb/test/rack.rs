@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_learn::RecordedJob;
 use fencelab_suites::{
-    CommandPromise, DeviceVisit, HealthyRun, StopHandle, TestedCommand, TestedDevice, shell_quote,
+    Action, CommandPromise, DeviceVisit, HealthyRun, StopHandle, TestedCommand, TestedDevice, shell_quote,
 };
 use fencelab_transcript::actions::{ActionKind, MarkedAction};
 
@@ -60,8 +60,11 @@ impl RecordedRack<'_> {
             check_blocked(&run)?;
             // A device that the command never tries to reach is left out of its job, which the test reports.
             let visits = command.devices.iter().zip(&run.visits);
+            // Among different jobs, a server that is to go on is on already.
+            let is_mixed = command.action() == Action::Call;
             let idle = visits.clone().position(|(it, visit)| {
-                visit.made_contact && visit.writes.is_empty() && !it.writes.is_empty()
+                let has_work = !(it.writes.is_empty() || is_mixed && it.writes.action() == Some("on"));
+                visit.made_contact && visit.writes.is_empty() && has_work
             });
             if run.exit.is_success()
                 && idle.is_none()
@@ -73,7 +76,7 @@ impl RecordedRack<'_> {
                     complete_marked_job(device, recording, visit);
                 }
                 let took = begun.elapsed();
-                let run = command.find_restart(run, stop).map_err(|why| client.failure(&why))?;
+                let run = command.find_whole_job(run, stop).map_err(|why| client.failure(&why))?;
                 return Ok(WorkingCommand { command, run, took });
             }
 
@@ -111,14 +114,6 @@ impl RecordedRack<'_> {
         let quote = last_line
             .map(|line| format!(" Its last message was: {}", harmless(&command.mask(line))))
             .unwrap_or_default();
-        let blocked = run.output.blocked.describe_paths();
-        if !blocked.is_empty() {
-            let words = format!(
-                "the command was not tested, because {what} on a healthy device: {}.{quote}",
-                blocked.join("; ")
-            );
-            return VerbError::new(ExitKind::Untested, words);
-        }
         let words = format!(
             "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
              `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \
@@ -185,8 +180,8 @@ fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
             "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \
              command with a --device for each, and test their folder. If it is a service such as a vault, add --host-network"
         ),
-        None if blocked.changes.is_empty() => return Ok(()),
-        // No case could be judged, because each would meet the same blocked write.
+        None if blocked.changes.is_empty() && blocked.channels.is_empty() => return Ok(()),
+        // No case could be judged, because the blocked attempt may supply an exit code that the script forgets.
         None => format!("the command was not tested: {}", blocked.describe_paths().join("; ")),
     };
     Err(VerbError::new(ExitKind::Untested, words))

@@ -65,7 +65,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let command_args = CommandArgs::for_test(words, credentials.as_deref(), network);
     let recordings = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
     let only = args.device.first().map(String::as_str);
-    let names = Vec::from_iter(recordings.iter().filter(|it| !it.is_fallback).map(|it| it.name.as_str()));
+    let names = Vec::from_iter(recordings.iter().map(|it| it.name.as_str()));
     if let Some(name) = only.filter(|name| !names.contains(name)) {
         let words =
             format!("the job in {path} has no device `{name}`; give --device one of {}", names.join(", "));

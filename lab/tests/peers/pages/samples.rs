@@ -108,7 +108,7 @@ pub(super) fn clusters() -> NamedPages {
     folder.edit("large.xml", "<nodes>", &format!("<nodes>{nodes}"));
     let logs = ["second-level", "race", "stuck"];
     for name in logs {
-        copy(&folder, &format!("stack/cluster/check/tests/logs/3.0-files/{name}.log"), name);
+        copy(&folder, &format!("suites/check/tests/logs/3.0-files/{name}.log"), name);
     }
     let picture = page_of(
         &folder,

@@ -153,6 +153,48 @@ fn a_fallback_must_switch_the_outlet_of_the_failed_server() {
 }
 
 #[test]
+fn a_fallback_gets_faults_too() {
+    let script = "[ -n \"$1\" ] && { cut 4; exit; }\nswitch off || cut 4";
+    let steps = "mkdir job; fencelab record --link ipmi --device 192.0.2.1 -o job/bmc.jsonl -- ./script\n\
+                 fencelab record --link snmp --device 192.0.2.9 -o job/pdu.jsonl -- ./script outlets";
+    let fixture = record(script, &[(1, BMC), (9, PDU)], steps);
+    run(&fixture, "test job --cases 8").assert_success();
+
+    fixture.edit("script", "|| cut 4", "|| cut 4 || echo failed");
+
+    run(&fixture, "test job --cases 8").assert_exit(Exit::Findings).assert_prints("--device pdu");
+    run(&fixture, "test job --device pdu --fault not-done").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_server_that_was_off_during_the_recording_has_the_job_of_the_others() {
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 --device 192.0.2.2 -o job -- ./script";
+    let is_off = "[ \"$(bmc power status)\" = 'Chassis Power is off' ]";
+    for job in [format!("{is_off} || switch off"), format!("{{ {is_off} || switch off; }} && switch on")] {
+        let script = format!("for host in 1 2; do {job} || exit 1; done");
+        let fixture = record(&script, &[(1, BMC), (2, &format!("{BMC} --plug system=off"))], steps);
+        let test = "test job --device 192.0.2.2 --power on --fault not-done@off";
+        run(&fixture, test).assert_success();
+
+        fixture.edit("script", "|| switch off", "|| bmc power off");
+
+        run(&fixture, test).assert_exit(Exit::Findings).assert_prints("had not gone off");
+    }
+}
+
+#[test]
+fn the_devices_of_a_rack_may_have_different_jobs() {
+    let steps = "fencelab record --link ipmi --device 192.0.2.1 --device 192.0.2.2 -o job -- ./script";
+    let devices = [(1, BMC), (2, &format!("{BMC} --plug system=off"))];
+    let fixture = record("switch off && host=2 && switch on", &devices, steps);
+    run(&fixture, "test job --cases 4").assert_success();
+
+    fixture.edit("script", "switch on", "bmc power on");
+
+    run(&fixture, "test job --first").assert_exit(Exit::Findings).assert_prints("had not gone on");
+}
+
+#[test]
 fn each_device_may_have_a_link_of_its_own() {
     let steps = "fencelab record --link ipmi --device 192.0.2.1 --device snmp://192.0.2.9 -o job -- ./script";
     let fixture = record("switch off && cut 4", &[(1, BMC), (9, PDU)], steps);

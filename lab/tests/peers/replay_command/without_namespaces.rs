@@ -79,10 +79,41 @@ fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
 }
 
 #[test]
+fn a_write_that_fails_on_every_machine_does_not_prevent_a_pass() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let attempts =
+        "echo >missing/log; mkdir missing/folder; echo >script/log; echo >>/var/lib/libuuid/clock.txt";
+    fixture.write("script", format!("{attempts}\n{command} off"));
+
+    run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script").assert_success();
+}
+
+#[test]
+fn a_script_that_ignores_a_blocked_socket_is_not_tested() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let _daemon = std::os::unix::net::UnixListener::bind(fixture.path("daemon")).unwrap();
+    let connect = "python3 -c \"import socket; socket.socket(socket.AF_UNIX).connect('daemon')\"";
+    fixture.write("script", format!("{connect}\n{command} off"));
+
+    let test = run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script");
+
+    test.assert_exit(Exit::Untested).assert_prints("--allow-socket");
+}
+
+#[test]
+fn a_script_can_start_its_own_ssh_agent() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("script", format!("ssh-agent sh -c 'ssh-add -l; test $? = 1' && {command} off"));
+
+    run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script").assert_success();
+}
+
+#[test]
 fn the_hidden_files_of_the_home_are_private_and_writable() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.write("../home/.cache/old", "old\n");
-    let start = "grep -qx old ~/.cache/old && mkdir -p ~/.cache/a/b && echo new >~/.cache/old || exit 1";
+    fixture.write("../home/.cache/sub/old", "");
+    let start = "grep -qx old ~/.cache/old && rm -r ~/.cache/sub && mkdir -p ~/.cache/a/b && echo new >~/.cache/old || exit 1";
     let careless = format!("{command} off || echo failed >>~/.cache/old");
     let careful = format!("{command} off || touch ~/.failed\ntest ! -e ~/.failed");
     let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
@@ -95,7 +126,7 @@ fn the_hidden_files_of_the_home_are_private_and_writable() {
     run(&fixture, test).assert_exit(Exit::Untested).assert_prints("/home/log");
 
     assert_eq!(fixture.list("../home"), [".cache", ".local"], "the second has the stored runs");
-    assert_eq!(fixture.list("../home/.cache"), ["old"]);
+    assert_eq!(fixture.list("../home/.cache"), ["old", "sub"]);
     assert_eq!(fixture.read("../home/.cache/old"), "old\n");
 }
 

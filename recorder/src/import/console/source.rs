@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+pub(super) use memchr::memmem::find;
+
 /// The name and the contents of an input file.
 #[derive(Clone, Copy, Debug)]
 pub struct SourceFile<'a> {
@@ -41,11 +43,6 @@ pub(super) fn seconds(number: f64) -> Option<Duration> {
 /// Adds two durations, if a transcript can hold the sum.
 pub(super) fn add_duration(now: Duration, by: Duration) -> Option<Duration> {
     now.checked_add(by).filter(|sum| sum.as_secs_f64() < SECONDS_MAX)
-}
-
-/// Returns the offset of `needle` in `bytes`.
-pub(super) fn find(bytes: &[u8], needle: &[u8]) -> Option<usize> {
-    bytes.windows(needle.len()).position(|window| window == needle)
 }
 
 #[cfg(test)]

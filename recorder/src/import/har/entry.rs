@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use data_encoding::BASE64_NOPAD;
+use fencelab_base::address::split_port;
 use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_transcript::Side;
 use fencelab_wire::http::{Headers, Request, Response};
@@ -232,12 +233,7 @@ fn split_url(url: &str) -> Option<(HarServer, String)> {
     let end = rest.find(['/', '?']).unwrap_or(rest.len());
     let (authority, target) = rest.split_at(end);
     let name = authority.rsplit('@').next().filter(|name| !name.is_empty())?;
-    // The colons of an IPv6 address stand in brackets.
-    let port = match name.rsplit(']').next().and_then(|end| end.rsplit_once(':')) {
-        None | Some((_, "")) if is_encrypted => 443,
-        None | Some((_, "")) => 80,
-        Some((_, port)) => port.parse().ok()?,
-    };
+    let port = split_port(name)?.1.unwrap_or(if is_encrypted { 443 } else { 80 });
     let target = if target.starts_with('/') { target.to_owned() } else { format!("/{target}") };
     Some((HarServer { name: name.to_owned(), port, is_encrypted }, target))
 }

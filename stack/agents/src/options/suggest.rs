@@ -1,6 +1,6 @@
 //! Suggests the intended option for a misspelt key.
 
-use fencelab_base::spelling::EditMetric;
+use fencelab_base::spelling;
 
 use super::OptionSpec;
 
@@ -8,7 +8,7 @@ use super::OptionSpec;
 pub(crate) fn suggest(options: &[OptionSpec], key: &str) -> Option<&'static str> {
     let key = key.to_lowercase().replace('-', "_");
     let names = options.iter().flat_map(|option| [Some(option.name), option.older]).flatten();
-    EditMetric::LevenshteinBytes.nearest(&key, names, 1 + key.len() / 5)
+    spelling::nearest(&key, names, 1 + key.len() / 5)
 }
 
 /// Whether a key may be repeated in a message: it looks like the name of an option, not like a lost piece of a secret.

@@ -4,11 +4,9 @@ mod agent;
 mod description;
 mod hosts;
 mod settings;
-mod time;
 
 pub use agent::AgentCapabilities;
 pub use description::metadata;
 pub use hosts::{HostCheck, HostMap};
 pub(crate) use hosts::{listed_plugs, possible_targets};
 pub use settings::{ActionSettings, DelayBase, Device, DeviceError, HostArgument};
-pub use time::parse_seconds;

@@ -4,40 +4,19 @@
 use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-/// An encoding of Unicode.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum UnicodeForm {
-    Utf8,
-    Utf16Le,
-    Utf16Be,
-    Utf32Le,
-    Utf32Be,
-}
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
-/// Returns the text in UTF-8, without a byte-order mark.
-///
-/// UTF-16 is recognised by its mark or by its zero bytes, and UTF-32 by its mark. Bytes in any other encoding
-/// stay as they are, because they may be the output of a device.
+/// The number of bytes at the start of a file that show its encoding.
+const START_BYTES: u64 = 4;
+
+/// Returns the text in UTF-8, without a byte-order mark. Bytes without a mark stay as they are, because they may be the
+/// output of a device.
 #[must_use]
 pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let (encoding, mark_length) = detect(bytes);
-    let rest = bytes.get(mark_length..).unwrap_or_default();
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let characters = char::decode_utf16(rest.as_chunks().0.iter().map(|bytes| unit(*bytes)));
-        characters.map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)).collect::<String>()
-    };
-    let utf32 = |unit: fn([u8; 4]) -> u32| {
-        let characters = rest.as_chunks().0.iter().map(|bytes| char::from_u32(unit(*bytes)));
-        characters.map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)).collect::<String>()
-    };
-    let text = match encoding {
-        UnicodeForm::Utf8 => return Cow::Borrowed(rest),
-        UnicodeForm::Utf16Le => utf16(u16::from_le_bytes),
-        UnicodeForm::Utf16Be => utf16(u16::from_be_bytes),
-        UnicodeForm::Utf32Le => utf32(u32::from_le_bytes),
-        UnicodeForm::Utf32Be => utf32(u32::from_be_bytes),
-    };
-    Cow::Owned(text.into_bytes())
+    match marked_encoding(bytes) {
+        (encoding, mark_length) if encoding == UTF_8 => Cow::Borrowed(&bytes[mark_length..]),
+        (encoding, _) => Cow::Owned(encoding.decode(bytes).0.into_owned().into_bytes()),
+    }
 }
 
 /// Adds a line feed to each carriage return, if a text has no line feed at all.
@@ -55,9 +34,9 @@ pub fn with_line_feeds(text: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
 /// The file cannot be read.
 pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
     let mut bytes = Vec::new();
-    file.by_ref().take(DETECTION_BYTES).read_to_end(&mut bytes)?;
-    let (encoding, mark_length) = detect(&bytes);
-    if encoding == UnicodeForm::Utf8 {
+    file.by_ref().take(START_BYTES).read_to_end(&mut bytes)?;
+    let (encoding, mark_length) = marked_encoding(&bytes);
+    if encoding == UTF_8 {
         bytes.drain(..mark_length);
         return Ok(Box::new(BufReader::new(Cursor::new(bytes).chain(file))));
     }
@@ -65,29 +44,14 @@ pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
     Ok(Box::new(Cursor::new(to_utf8(&bytes).into_owned())))
 }
 
-/// The number of bytes at the start of a file from which its encoding is detected.
-const DETECTION_BYTES: u64 = 4;
-
-/// Returns the encoding of a file, and the length of its byte-order mark.
-fn detect(bytes: &[u8]) -> (UnicodeForm, usize) {
-    let is_text = |byte: &u8| matches!(byte, b' '..=b'~' | 0x1b);
-    match bytes {
-        [0xef, 0xbb, 0xbf, ..] => (UnicodeForm::Utf8, 3),
-        [0xff, 0xfe, 0, 0, ..] => (UnicodeForm::Utf32Le, 4),
-        [0, 0, 0xfe, 0xff, ..] => (UnicodeForm::Utf32Be, 4),
-        // Telnet commands can look like the mark of UTF-16, but in real UTF-16 the first character has a zero
-        // byte, or is an arrow or a line with which a prompt begins.
-        [0xff, 0xfe] | [0xff, 0xfe, 0, ..] | [0xff, 0xfe, _, 0 | 0x25 | 0x27, ..] => {
-            (UnicodeForm::Utf16Le, 2)
-        }
-        [0xfe, 0xff] | [0xfe, 0xff, 0 | 0x25 | 0x27, ..] | [0xfe, 0xff, _, 0, ..] => {
-            (UnicodeForm::Utf16Be, 2)
-        }
-        // Every file that we read starts with two ASCII characters.
-        [a, 0, b, 0, ..] if is_text(a) && is_text(b) => (UnicodeForm::Utf16Le, 0),
-        [0, a, 0, b, ..] if is_text(a) && is_text(b) => (UnicodeForm::Utf16Be, 0),
-        _ => (UnicodeForm::Utf8, 0),
-    }
+/// Returns the encoding that the byte-order mark of a file names, and the length of the mark.
+fn marked_encoding(bytes: &[u8]) -> (&'static Encoding, usize) {
+    // A console may begin with telnet's DONT, which has the bytes of a mark. In UTF-16, the first character has a zero
+    // byte instead, or is the line or the arrow of a prompt.
+    let is_telnet = matches!(bytes, [0xff, 0xfe, 1..=255, high, ..] if !matches!(high, 0 | 0x25 | 0x27));
+    // The mark of UTF-32 begins like that of UTF-16. It stays, so that the reader can name it.
+    let is_utf32 = bytes.starts_with(&[0xff, 0xfe, 0, 0]);
+    Encoding::for_bom(bytes).filter(|_| !is_telnet && !is_utf32).unwrap_or((UTF_8, 0))
 }
 
 /// The decoded text of a file that a person wrote.
@@ -100,26 +64,21 @@ pub struct DecodedText {
 }
 
 /// Decodes a text that a person wrote, whatever editor saved it.
-#[cfg(feature = "encoding")]
 #[must_use]
 pub fn decode(bytes: &[u8]) -> DecodedText {
-    match String::from_utf8(with_line_feeds(to_utf8(bytes)).into_owned()) {
-        Ok(text) => DecodedText { text, is_guessed: false },
-        Err(error) => {
-            let (text, _) = encoding_rs::WINDOWS_1252.decode_without_bom_handling(error.as_bytes());
-            DecodedText { text: text.into_owned(), is_guessed: true }
-        }
-    }
+    let unmarked = if str::from_utf8(bytes).is_ok() { UTF_8 } else { WINDOWS_1252 };
+    let (text, used, _) = unmarked.decode(bytes);
+    let text = if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\r\n") };
+    DecodedText { text, is_guessed: used == WINDOWS_1252 }
 }
 
 /// Decodes a text like [`decode`], and ends all its lines with a single line feed.
-#[cfg(feature = "encoding")]
 #[must_use]
 pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
     decode(bytes).text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-#[cfg(all(test, feature = "encoding"))]
+#[cfg(test)]
 mod tests {
     use super::*;
 
@@ -139,9 +98,6 @@ mod tests {
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
             [b"\xff\xfe", &little[..]].concat(),
             [b"\xfe\xff", &big[..]].concat(),
-            format!("\u{feff}{text}").chars().flat_map(|sign| u32::from(sign).to_le_bytes()).collect(),
-            little,
-            big,
         ] {
             assert_eq!(to_utf8(&bytes), text.as_bytes(), "{}", bytes.escape_ascii());
             let all: io::Result<Vec<u8>> = read(Cursor::new(bytes.clone())).unwrap().bytes().collect();

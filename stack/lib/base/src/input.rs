@@ -110,15 +110,17 @@ fn format_size(bytes: u64) -> String {
 /// The length of the longest magic in [`PACKED`].
 const MAGIC_BYTES: u64 = 4;
 
-/// The magic bytes of compressed files, each with its error message.
-const PACKED: [(&[u8], &str); 4] = [
+/// The magic bytes of files that must be converted before they can be read, each with its error message.
+const PACKED: [(&[u8], &str); 6] = [
+    (&[0xff, 0xfe, 0, 0], "it is saved in UTF-32; save it in UTF-8"),
+    (&[0, 0, 0xfe, 0xff], "it is saved in UTF-32; save it in UTF-8"),
     (&[0x1f, 0x8b], "it is packed by gzip; unpack it first"),
     (&[0x28, 0xb5, 0x2f, 0xfd], "it is packed by zstd; unpack it first"),
     (&[0xfd, b'7', b'z', b'X'], "it is packed by xz; unpack it first"),
     (b"PK\x03\x04", "it is a ZIP archive; unpack it first"),
 ];
 
-/// Returns the message for a file that starts with these bytes, if it is compressed.
+/// Returns the message for a file that starts with these bytes, if it is compressed or in UTF-32.
 #[must_use]
 pub fn packed_file_error(bytes: &[u8]) -> Option<&'static str> {
     PACKED.iter().find(|(magic, _)| bytes.starts_with(magic)).map(|(_, reason)| *reason)

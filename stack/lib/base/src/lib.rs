@@ -2,7 +2,9 @@
 //!
 //! * [`atomic`] replaces files and folders so that a crash leaves the old or the new content.
 //! * [`input`] reads whole files, each kind up to its size limit.
-//! * [`encoding`] decodes text files in any usual encoding. Windows-1252 needs the feature of the same name.
+//! * [`encoding`] decodes text files in any usual encoding.
+//! * [`address`] splits an address into its host and its port.
+//! * [`timeout`] reads the durations of Pacemaker.
 //! * [`text`] undoes what terminals, mail clients and Windows do to the files that are imported.
 //! * [`position`] finds the line and column of an error in a text, such as a TOML file.
 //! * [`fnv`] is a hash that is the same in every build.
@@ -16,6 +18,7 @@
 //!
 //! Sans-I/O code must not use `atomic`, `input`, `parallel`, `process` or `pty`.
 
+pub mod address;
 pub mod atomic;
 pub mod encoding;
 pub mod fnv;
@@ -31,3 +34,4 @@ pub mod shell;
 pub mod spelling;
 pub mod sync;
 pub mod text;
+pub mod timeout;

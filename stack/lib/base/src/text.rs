@@ -295,5 +295,5 @@ fn common_start<'a>(left: &'a [u8], right: &'a [u8]) -> &'a [u8] {
 }
 
 fn contains(bytes: &[u8], part: &[u8]) -> bool {
-    bytes.windows(part.len()).any(|window| window == part)
+    memchr::memmem::find(bytes, part).is_some()
 }

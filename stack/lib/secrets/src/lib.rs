@@ -32,8 +32,7 @@ pub use review::MaskingReview;
 
 /// Returns the position of the first `needle` at or after `from`.
 fn find(text: &[u8], from: usize, needle: &[u8]) -> Option<usize> {
-    let is_needle = |window: &[u8]| window.first() == needle.first() && window == needle;
-    text.get(from..)?.windows(needle.len()).position(is_needle).map(|at| from + at)
+    memchr::memmem::find(text.get(from..)?, needle).map(|at| from + at)
 }
 
 /// Returns the position of the first byte at or after `from` that matches, or the length of the text.

@@ -122,8 +122,9 @@ impl JudgedJob<'_> {
     fn must_succeed(&self, is_from_other_state: bool) -> bool {
         let is_refused = |it: &DeviceRequest| is_power_command(it) && it.outcome == RequestOutcome::Refused;
         let is_done_already = self.case.action.final_power() == Some(self.case.power);
-        self.is_healthy()
-            || is_from_other_state && is_done_already && self.run.requests.iter().any(is_refused)
+        let is_usual_refusal =
+            is_from_other_state && is_done_already && self.run.requests.iter().any(is_refused);
+        !self.own.is_fallback && (self.is_healthy() || is_usual_refusal)
     }
 
     fn check_success(&self, property: Property) -> CheckResult {

@@ -54,8 +54,11 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         );
         return CheckResult::broken(DEFINITION.property, BreachClass::WrongPlug, evidence);
     }
-    let may_switch =
-        matches!(case.action, Action::Off | Action::On | Action::Reboot | Action::Enable | Action::Disable);
+    let may_switch = case.is_job
+        || matches!(
+            case.action,
+            Action::Off | Action::On | Action::Reboot | Action::Enable | Action::Disable
+        );
     let is_asked = |name: &String| case.plugs().any(|plug| plug == name);
 
     // No command may have moved another plug, or the requested one if the action only reads.

@@ -29,20 +29,8 @@ impl ActionDeadline {
     }
 }
 
-/// Reads a whole number with one of Pacemaker's units. Without a unit, it is seconds.
 fn parse_timeout(text: &str) -> Option<Duration> {
-    let text = text.trim();
-    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
-    let number: u32 = text.strip_suffix(unit)?.parse().ok().filter(|number| *number > 0)?;
-    let unit_duration = match unit.trim().to_ascii_lowercase().as_str() {
-        "us" | "usec" => Duration::from_micros(1),
-        "ms" | "msec" => Duration::from_millis(1),
-        "" | "s" | "sec" => Duration::from_secs(1),
-        "m" | "min" => Duration::from_secs(60),
-        "h" | "hr" => Duration::from_secs(3600),
-        _ => return None,
-    };
-    unit_duration.checked_mul(number)
+    fencelab_base::timeout::parse(text).filter(|limit| !limit.is_zero())
 }
 
 #[cfg(test)]
@@ -52,7 +40,10 @@ mod tests {
     #[test]
     fn timeouts_have_the_units_of_pacemaker() {
         let millis = |text| parse_timeout(text).map(|time| time.as_millis());
-        assert_eq!(["20", "20s", " 2 MIN", "1500ms"].map(millis), [20_000, 20_000, 120_000, 1500].map(Some));
+        assert_eq!(
+            ["20", "PT2M", " 2 MIN", "1500ms"].map(millis),
+            [20_000, 120_000, 120_000, 1500].map(Some)
+        );
         assert_eq!(["", "s", "0", "-1", "2 days", "99999999999"].map(millis), [None; 6]);
     }
 }

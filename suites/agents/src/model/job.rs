@@ -26,6 +26,8 @@ pub struct DeviceJob {
     pub kind: String,
     /// The recorded writes.
     pub writes: RecordedJob,
+    /// Whether the command uses the device only if another one fails.
+    pub is_fallback: bool,
     /// The states for which the command does not look, not even on a healthy device.
     pub unwatched: Vec<Power>,
     /// The exchanges of a healthy run in which the command writes a setting.

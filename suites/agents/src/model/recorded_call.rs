@@ -1,7 +1,7 @@
 //! Fits the recorded call of a device to an agent.
 //!
 //! Cases and checkers know only the standard options, such as `plug` and `password`. So the agent gets
-//! metadata that lists those, and `exec::recorded_input` translates each call back into its own.
+//! metadata that lists those, and `execution::recorded_input` translates each call back into its own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

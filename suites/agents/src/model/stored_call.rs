@@ -1,7 +1,7 @@
 //! The rule for calls that come from a transcript or a `device.toml`, which may be a stranger's.
 //!
 //! A call is *plain* if it sets no variable, and each value is a placeholder, a number or a choice from the agent's
-//! metadata. This module finds the values that are not plain. `exec::admission` restricts the agent if there are any.
+//! metadata. This module finds the values that are not plain. `execution::admission` restricts the agent if there are any.
 
 use std::path::Path;
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use fencelab_devices::DeviceSpec;
 
 use super::{cause, expected, lines, missing, trades};
-use crate::exec::tested_command::TestedCommand;
+use crate::execution::tested_command::TestedCommand;
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;

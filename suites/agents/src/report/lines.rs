@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::source_report::{ReachGap, SourceCoverage, UnknownCoverage, UnreachedLine};
 use crate::report::Report;
 use crate::search::pair::TestPair;

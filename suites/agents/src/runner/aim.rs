@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use fencelab_base::sync::lock;
 
 use crate::check;
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::parallel::run_queues;
-use crate::exec::substitutes::ImpostorIndex;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::parallel::run_queues;
+use crate::execution::substitutes::ImpostorIndex;
 use crate::model::agent::Agent;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;

@@ -9,11 +9,11 @@ use fencelab_base::sync::lock;
 use fencelab_devices::Power;
 use fencelab_devices::fault::RequestKind;
 
-use crate::exec::agent_runner::StartMode;
-use crate::exec::executor::CaseExecutor;
-use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::parallel::run_queues;
-use crate::exec::substitutes::ImpostorIndex;
+use crate::execution::agent_runner::StartMode;
+use crate::execution::executor::CaseExecutor;
+use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::parallel::run_queues;
+use crate::execution::substitutes::ImpostorIndex;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{RequiredRuns, RunClock};
 use crate::model::run::AgentRun;

@@ -12,9 +12,9 @@ use fencelab_base::process::hold_up::HoldUpMeter;
 use fencelab_base::sync::lock;
 
 pub(super) use self::early::EarlyRepetitions;
-use crate::exec::agent_runner::StartMode;
-use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::parallel::run_queues;
+use crate::execution::agent_runner::StartMode;
+use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::parallel::run_queues;
 use crate::model::call_detail::CallDetail;
 use crate::model::cell::totals;
 use crate::model::excuse::Excuse;

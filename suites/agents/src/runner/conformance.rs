@@ -14,9 +14,9 @@ use crate::check::{
     bounded, credentials, every_action, no_leak, origin, parity, require_contact, right_plug, symptom,
     versions,
 };
-use crate::exec::executor::CaseExecutor;
-use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::parallel::run_queues;
+use crate::execution::executor::CaseExecutor;
+use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::parallel::run_queues;
 use crate::model::case::{Case, LoginKind, OptionMode, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::cell::ReportCell;

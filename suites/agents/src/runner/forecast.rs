@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::exec::discovery::agents_for;
+use crate::execution::discovery::agents_for;
 use crate::model::agent::Agent;
 use crate::model::suite::Suite;
 use crate::search::pair::TestPair;

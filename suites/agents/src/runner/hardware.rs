@@ -8,12 +8,12 @@ use fencelab_devices::fault::{FaultDirection, FaultKind, FaultTrait};
 use fencelab_devices::{DeviceSpec, Fault, Power};
 
 use crate::check;
-use crate::exec::arguments::{AgentInput, TargetAddress};
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::discovery::check_aim;
-use crate::exec::executor::CaseExecutor;
-use crate::exec::hardware::HardwareExecutor;
-pub use crate::exec::hardware::{HardwareTarget, SkipReason};
+use crate::execution::arguments::{AgentInput, TargetAddress};
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::discovery::check_aim;
+use crate::execution::executor::CaseExecutor;
+use crate::execution::hardware::HardwareExecutor;
+pub use crate::execution::hardware::{HardwareTarget, SkipReason};
 use crate::model::account::Account;
 use crate::model::agent::Agent;
 use crate::model::case::{Action, Case, LoginKind, OptionMode, SWITCH};

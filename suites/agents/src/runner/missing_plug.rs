@@ -3,7 +3,7 @@
 //! A draft that only replays has no case for a missing plug, so this recording has the only refusal of the real device.
 
 use super::regression::{RecordedAction, ReplayJob, SecondPlug, TRIAL};
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::case::Action;
 use crate::model::case_runs::PlayedCase;
 use crate::model::coverage::CaseKey;

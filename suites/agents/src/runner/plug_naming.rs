@@ -6,7 +6,7 @@ use fencelab_devices::spec::{PlugNames, PlugNaming};
 use fencelab_devices::{DeviceSpec, Power};
 
 use crate::check::contract::check_contract;
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::run::{AgentRun, DeviceRequest};

@@ -15,7 +15,7 @@ use super::regression::replay::JobLoader;
 use super::regression::{RecordedAction, ReplayJob, SecondPlug, TRIAL, find_recorded_actions};
 use crate::AgentVariables;
 use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces, differences};
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::PlayedCase;

@@ -18,12 +18,12 @@ use nix::sys::time::TimeValLike;
 use serde::{Deserialize, Serialize};
 
 use crate::check::success::find_lie;
-use crate::exec::agent_runner::{AgentJob, AgentRunner};
-use crate::exec::arguments::TargetAddress;
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::discovery::check_aim;
-use crate::exec::emulation::{self, DeviceSnapshot};
-use crate::exec::stop::StopHandle;
+use crate::execution::agent_runner::{AgentJob, AgentRunner};
+use crate::execution::arguments::TargetAddress;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::discovery::check_aim;
+use crate::execution::emulation::{self, DeviceSnapshot};
+use crate::execution::stop::StopHandle;
 use crate::model::account::Account;
 use crate::model::case::{Action, Case};
 use crate::model::protocol;

@@ -25,7 +25,7 @@ use super::sequence::{CaseTier, NextCase, PlannedCase};
 use super::single_faults;
 use super::space::SearchSpace;
 use crate::check;
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::substitutes::DeviceSubstitutes;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::change::CaseChange;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, SiteVariation};
 
-use crate::exec::discovery::AgentUnderTest;
-pub(crate) use crate::exec::emulation::default_plug;
+use crate::execution::discovery::AgentUnderTest;
+pub(crate) use crate::execution::emulation::default_plug;
 use crate::model::endpoint_choice;
 use crate::model::protocol;
 

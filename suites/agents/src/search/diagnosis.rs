@@ -4,7 +4,7 @@
 use super::defaults::{base_options, default_plug};
 use super::{cause_line, library_bugs, workaround};
 use crate::check::every_action::steady_message;
-use crate::exec::executor::CaseExecutor;
+use crate::execution::executor::CaseExecutor;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, LoginKind, OptionMode, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};

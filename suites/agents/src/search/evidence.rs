@@ -18,7 +18,7 @@ use fencelab_transcript::{
 
 use crate::check;
 use crate::check::definition::FindingKey;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::agent::Agent;
 use crate::model::basis;
 use crate::model::case::{Case, OptionMode};

@@ -1,6 +1,6 @@
 //! Decides whether a finding is known, and whether it fails the run.
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::excuse::Excuse;
 use crate::model::finding::Finding;

@@ -6,12 +6,12 @@ use fencelab_devices::DeviceSpec;
 
 use crate::check::contract::check_contract;
 use crate::check::heals;
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::executor::{CaseExecutor, RepeatRules};
-use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
-use crate::exec::memory::MemoryExecutor;
-use crate::exec::stop::{CaseCutoff, StopHandle};
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::executor::{CaseExecutor, RepeatRules};
+use crate::execution::loopback::{ProcessEnvironment, ProcessExecutor};
+use crate::execution::memory::MemoryExecutor;
+use crate::execution::stop::{CaseCutoff, StopHandle};
+use crate::execution::substitutes::DeviceSubstitutes;
 
 /// The checkers that decide when a case has been repeated often enough.
 pub(crate) const REPEAT_RULES: RepeatRules = RepeatRules {

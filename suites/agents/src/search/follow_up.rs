@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use self::variations::{SourceWords, Variation};
 use super::space::SearchSpace;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::{AddressForm, CallDetail};
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RunClock};

@@ -12,10 +12,10 @@ use fencelab_base::parallel::run_with_progress;
 use fencelab_base::sync::lock;
 
 use crate::check;
-use crate::exec::executor::CaseExecutor;
-use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
-use crate::exec::memory::MemoryExecutor;
-use crate::exec::stop::CaseCutoff;
+use crate::execution::executor::CaseExecutor;
+use crate::execution::loopback::{ProcessEnvironment, ProcessExecutor};
+use crate::execution::memory::MemoryExecutor;
+use crate::execution::stop::CaseCutoff;
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd, SetPart};
 use crate::model::fault_run::FaultRun;

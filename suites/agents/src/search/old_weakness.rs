@@ -4,7 +4,7 @@ use super::defaults::{base_options, default_plug};
 use super::exchanges::{fault_places, request_name};
 use crate::check::contract::check_contract;
 use crate::check::versions::earlier_breaks;
-use crate::exec::executor::CaseExecutor;
+use crate::execution::executor::CaseExecutor;
 use crate::model::case::{Case, SWITCH};
 use crate::model::case_runs::{EarlierRuns, PlayedCase, RequiredRuns};
 use crate::model::harm::Harm;

@@ -8,9 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use fencelab_base::sync::lock;
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::discovery::recorded::depends_on_device;
-use crate::exec::discovery::{AgentUnderTest, agents_for, check_aim, names_address};
-use crate::exec::parallel::run_queues;
+use crate::execution::discovery::recorded::depends_on_device;
+use crate::execution::discovery::{AgentUnderTest, agents_for, check_aim, names_address};
+use crate::execution::parallel::run_queues;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::endpoint_choice;
 use crate::model::environment::AgentVariables;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use fencelab_devices::fault::Fault;
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::stop::StopHandle;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::stop::StopHandle;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::call_detail::CallDetails;
 use crate::model::case::Action;

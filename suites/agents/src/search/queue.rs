@@ -6,7 +6,7 @@ use std::collections::{HashMap, VecDeque};
 use super::case_set::CaseSet;
 use super::journal::{CaseHistory, CaseResult, HistoryMatch, RecheckReason, StoredCase};
 use super::sequence::{CaseFeedback, CaseSequence, CaseTier, NextCase, PlannedCase};
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::substitutes::DeviceSubstitutes;
 use crate::model::coverage::SetPart;
 use crate::model::protocol::AgentOptions;
 use fencelab_base::fnv;

@@ -61,7 +61,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::exec::discovery::AgentUnderTest;
+    use crate::execution::discovery::AgentUnderTest;
     use crate::model::agent::Agent;
     use crate::model::case::Action;
     use crate::model::metadata::AgentMetadata;

@@ -10,7 +10,7 @@ use fencelab_devices::fault::{Fault, FaultScope};
 use crate::check;
 use crate::check::contract::check_contract;
 use crate::check::definition::FindingKey;
-use crate::exec::executor::CaseExecutor;
+use crate::execution::executor::CaseExecutor;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::open_cases::BreachKind;
 use crate::check::definition::FindingKey;
 use crate::check::{self, definition};
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::substitutes::DeviceSubstitutes;
 use crate::model::basis;
 use crate::model::case::Case;
 use crate::model::condition::{self, Condition};

@@ -10,7 +10,7 @@ use super::pair::TestPair;
 use super::plan::Plan;
 use super::shares;
 use super::target::HuntTarget;
-use crate::exec::substitutes::ImpostorIndex;
+use crate::execution::substitutes::ImpostorIndex;
 use fencelab_base::fnv;
 
 /// Creates the targets of the plan's shard, and tells each which kinds it leaves to other devices.

@@ -46,7 +46,7 @@ pub(crate) fn compare(system: &Path) -> anyhow::Result<()> {
         let version = record(&system, folder)?;
 
         let mut compare = support::python("calls/compare.py");
-        compare.arg(source("suites/agents/src/exec/pacemaker.toml")).arg(version);
+        compare.arg(source("suites/agents/src/execution/pacemaker.toml")).arg(version);
         // A call that is still being written has a hidden name.
         for file in fs::read_dir(folder.join("n1/calls"))?.flatten() {
             if !file.file_name().to_string_lossy().starts_with('.') {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_base::spelling::EditMetric;
+use fencelab_base::spelling;
 use fencelab_cib::{Element, is_true};
 
 use super::resources::{agent_of, value};
@@ -127,7 +127,7 @@ fn find_doubt(given: &Element, name: &str) -> Option<String> {
     if named.contains(name) {
         return None;
     }
-    if EditMetric::DamerauLevenshtein.nearest(name, named.into_iter().chain(in_status), 2).is_some() {
+    if spelling::nearest(name, named.into_iter().chain(in_status), 2).is_some() {
         return Some("the input has a similar name, so it may be misspelled".to_owned());
     }
     given

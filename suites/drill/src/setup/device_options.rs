@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use fencelab_base::address::split_port;
 use fencelab_check::WiredDevice;
 use fencelab_devices::Credentials;
 use fencelab_suites::model::metadata::AgentMetadata;
@@ -41,15 +42,14 @@ impl DeviceLocation {
         book: &mut AddressBook,
     ) -> Self {
         let address = address.unwrap_or_default();
-        let with_port =
-            address.rsplit_once(':').filter(|(host, _)| !host.contains(':') || host.ends_with(']'));
-        let (host, port) = with_port.map_or((address, None), |(host, port)| (host, Some(port)));
+        let (host, port) = split_port(address).unwrap_or((address, None));
 
-        let port = port.or(given.get("ipport").map(String::as_str)).and_then(|port| port.parse().ok());
+        let port = port.or_else(|| given.get("ipport")?.parse().ok());
         let port = port.into_iter().chain([usual_port]).find(|port| *port != 0).unwrap_or(ANY_PORT);
         match book.resolve(host) {
             Some(ip) => {
-                Self { host: host.to_owned(), socket: SocketAddr::new(ip, port), is_as_configured: true }
+                let host = if address.starts_with('[') { format!("[{host}]") } else { host.to_owned() };
+                Self { host, socket: SocketAddr::new(ip, port), is_as_configured: true }
             }
             None => Self::spare(port, book),
         }

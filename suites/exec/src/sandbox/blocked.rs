@@ -61,13 +61,12 @@ impl fmt::Display for OtherHost {
 }
 
 impl BlockedAttempts {
-    /// Adds the attempts of another run, unless they are `known`. A known change still counts, because the failed
-    /// write may supply the exit code that a script forgets.
-    pub fn add_new(&mut self, other: &Self, known: &Self) {
+    /// Adds the attempts of another run.
+    pub fn add(&mut self, other: &Self) {
         let mut hosts = other.hosts.clone();
-        hosts.retain(|host| !self.hosts.contains(host) && !known.hosts.contains(host));
+        hosts.retain(|host| !self.hosts.contains(host));
         self.hosts.extend(hosts);
-        self.channels.extend(other.channels.difference(&known.channels).cloned());
+        self.channels.extend(other.channels.iter().cloned());
         self.changes.extend(other.changes.iter().cloned());
     }
 

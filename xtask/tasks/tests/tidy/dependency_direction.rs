@@ -9,7 +9,7 @@ use crate::workspace::{files, metadata, read};
 
 /// Each folder of crates, with the folders whose crates they may use in a normal build. The first row that fits counts.
 ///
-/// Only `lab`, `benches`, `suites/cluster` and `suites/drill` may use the cluster or the fabric, so somebody who tests agents need not read them.
+/// Only `lab`, `benches`, `suites/check`, `suites/cluster` and `suites/drill` may use the cluster or the fabric, so somebody who tests agents need not read them.
 /// `devices` and `stack/agents` must not use each other, so that they meet only through bytes.
 const ALLOWED: &[(&str, &[&str])] = &[
     ("stack/lib", &["stack/lib"]),
@@ -19,11 +19,15 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("transcripts", &["stack/lib"]),
     ("recorder", &["stack/lib", "transcripts"]),
     ("devices", &["stack/lib", "transcripts", "devices"]),
+    ("suites/check", &["stack/lib", "stack/cluster"]),
     ("suites/cluster", &["stack/lib", "stack/cluster"]),
     ("suites/exec", &["stack/lib", "transcripts", "devices"]),
     ("suites/agents", &["stack/lib", "transcripts", "devices", "stack/agents", "suites/exec"]),
     ("suites/hardware", &["stack/lib", "transcripts", "devices", "suites/agents"]),
-    ("suites/drill", &["stack/lib", "stack/cluster", "devices", "suites/agents", "suites/exec"]),
+    (
+        "suites/drill",
+        &["stack/lib", "stack/cluster", "devices", "suites/agents", "suites/check", "suites/exec"],
+    ),
     ("lab", &["stack", "transcripts", "recorder", "devices", "suites"]),
     ("benches", &["stack", "transcripts", "recorder", "devices", "suites", "benches", "xtask"]),
     ("xtask/survey", &["stack/lib", "suites/agents"]),

@@ -7,12 +7,12 @@ use crate::imports::import_graph;
 /// Each top-level module of `suites`, from the bottom up, with the modules that it may use.
 const LAYERS: [(&str, &[&str]); 6] = [
     ("model", &[]),
-    ("exec", &["model"]),
+    ("execution", &["model"]),
     // A verdict must not depend on how the agent was run.
     ("check", &["model"]),
-    ("search", &["model", "exec", "check"]),
-    ("report", &["model", "exec", "check", "search"]),
-    ("runner", &["model", "exec", "check", "search", "report"]),
+    ("search", &["model", "execution", "check"]),
+    ("report", &["model", "execution", "check", "search"]),
+    ("runner", &["model", "execution", "check", "search", "report"]),
 ];
 
 #[test]

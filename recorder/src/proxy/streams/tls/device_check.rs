@@ -97,7 +97,7 @@ impl ServerCertVerifier for DeviceCheck {
             others
                 .iter()
                 .chain([leaf])
-                .any(|certificate| certificate.windows(subject.len()).any(|it| it == subject))
+                .any(|certificate| memchr::memmem::find(certificate, subject).is_some())
         });
         let certificate = self.judge((leaf, others), name, now);
         *self.result.lock().unwrap_or_else(PoisonError::into_inner) =

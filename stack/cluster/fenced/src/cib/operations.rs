@@ -1,11 +1,12 @@
 //! The time that Pacemaker's scheduler allows for the monitor of a fence device.
 
+use fencelab_base::timeout::parse_seconds;
+
 use super::document::CibDocument;
 use super::options::parse_boolean;
 use super::resources::CibResource;
 use super::rules::RuleScope;
 use super::values::AttributeValues;
-use crate::device::parse_seconds;
 use crate::{ConfigError, Element};
 
 /// The timeout of an operation for which nothing is set, in seconds.

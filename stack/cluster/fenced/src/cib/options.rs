@@ -1,11 +1,12 @@
 //! The options of the cluster that concern fencing.
 
+use fencelab_base::timeout::parse_seconds;
+
 use super::document::CibDocument;
 use super::rules::RuleScope;
 use super::score::Score;
 use super::values::AttributeValues;
 use super::version::CibVersion;
-use crate::device::parse_seconds;
 use crate::{ConfigError, ConfigProblem, FenceAction, PacemakerRelease};
 
 /// An option that got a new name in [`PacemakerRelease::RENAMED_OPTIONS`]. If both names are set, the new one counts.

@@ -4,10 +4,11 @@
 
 use std::cmp::Ordering;
 
+use fencelab_base::timeout::parse_seconds;
+
 use super::dates;
 use super::document::CibDocument;
 use super::values::AttributeValues;
-use crate::device::parse_seconds;
 use crate::error::required_attribute;
 use crate::{ConfigError, ConfigProblem, Element};
 

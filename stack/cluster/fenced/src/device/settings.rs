@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_base::timeout::parse_seconds;
+
+use super::AgentCapabilities;
 use super::hosts::{self, HostCheck, HostMap};
-use super::{AgentCapabilities, parse_seconds};
 use crate::{FenceAction, PacemakerRelease};
 
 /// The description of a valid duration, for errors.

@@ -21,7 +21,7 @@ const CLIENT_HELLO: u8 = 1;
 /// Replaces the extension in a handshake message, if that is a ClientHello.
 fn replace(message: &mut [u8], from: &NameExtension, to: &NameExtension) {
     if message.first() == Some(&CLIENT_HELLO)
-        && let Some(start) = message.windows(from.len()).position(|window| window == from)
+        && let Some(start) = memchr::memmem::find(message, from)
     {
         message[start..][..to.len()].copy_from_slice(to);
     }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 
-use crate::exec::executor::CaseExecutor;
-use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
-use crate::exec::stop::CaseCutoff;
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::executor::CaseExecutor;
+use crate::execution::loopback::{ProcessEnvironment, ProcessExecutor};
+use crate::execution::stop::CaseCutoff;
+use crate::execution::substitutes::DeviceSubstitutes;
 use crate::model::cause_key::CauseKey;
 use crate::model::finding::{Finding, Repetition};
 use crate::search::excuses;

@@ -2,8 +2,8 @@
 
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::emulation;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::emulation;
 use crate::model::case::{Action, Case, SWITCH};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::protocol::{self, AgentOptions, BoxedProtocol};

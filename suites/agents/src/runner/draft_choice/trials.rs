@@ -11,7 +11,7 @@ use fencelab_learn::{LearnedDevice, NamedTranscript, RENAMED_VARIANT, TriedState
 use tempfile::TempDir;
 
 use crate::AgentVariables;
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;

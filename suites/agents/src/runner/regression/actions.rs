@@ -11,7 +11,7 @@ use fencelab_transcript::actions::{ActionKind, MarkedAction};
 use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::{Action, Case, SWITCH};
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, DeviceProtocol};

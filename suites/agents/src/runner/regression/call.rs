@@ -8,7 +8,7 @@ use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
 use super::actions::PACING_OPTIONS;
 use super::job::ReplayJob;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::SWITCH;
 use crate::model::connection::IDENTITY_FILE;
 use crate::model::flag;

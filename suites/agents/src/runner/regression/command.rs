@@ -13,10 +13,12 @@ use super::loader::device_of_header;
 use super::plug::PlugVerdict;
 use super::replay::ReplayedAction;
 use super::verdict::ActionVerdict;
-use crate::exec::client::{ClientCommand, ClientFailure, ClientRun, ClientRunner, OtherDevices, RunLimit};
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::stop::{CaseCutoff, StopHandle};
+use crate::execution::client::{
+    ClientCommand, ClientFailure, ClientRun, ClientRunner, OtherDevices, RunLimit,
+};
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::stop::{CaseCutoff, StopHandle};
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 use crate::model::run::AgentRun;

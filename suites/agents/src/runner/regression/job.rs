@@ -9,10 +9,10 @@ use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
 use super::call::OwnCall;
-use crate::exec::admission::Admission;
-use crate::exec::client::ClientCommand;
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::admission::Admission;
+use crate::execution::client::ClientCommand;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::call_detail::{CallDetail, KeyKind};
 use crate::model::case::{Case, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};

@@ -10,7 +10,7 @@ use fencelab_transcript::call::CallTemplate;
 
 use super::actions::RecordedAction;
 use super::job::ReplayJob;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::agent::AgentChoice;
 use crate::search::pair::load_pairs;
 use crate::search::plan::Plan;

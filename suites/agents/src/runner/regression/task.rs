@@ -7,7 +7,7 @@ use super::plug::PlugVerdict;
 use super::verdict::ActionVerdict;
 use crate::check::every_action::breach_class;
 use crate::check::{origin, require_contact};
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::case::Case;
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::coverage::CaseKey;

@@ -7,7 +7,7 @@ use fencelab_devices::{Credentials, DeviceSpec, Power, SiteVariation};
 
 use super::options::{PassedOptions, connection_options, has_value, is_given};
 use super::plugs::FittedPlugs;
-use crate::exec::connection::ignore_ssh_settings;
+use crate::execution::connection::ignore_ssh_settings;
 use crate::model::account::Account;
 use crate::model::case::{Action, Case};
 use crate::model::metadata::AgentMetadata;

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use fencelab_base::sync::lock;
 
 use super::RehearsalObstacle;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::Case;
 use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentRun;

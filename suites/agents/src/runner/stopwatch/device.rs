@@ -8,8 +8,8 @@ use fencelab_devices::time::Pace;
 
 use super::{RunTiming, TimedAction, Trial, measure_run, timed_case};
 use crate::check::success::find_lie;
-use crate::exec::discovery::{AgentUnderTest, check_aim};
-use crate::exec::loopback::ProcessEnvironment;
+use crate::execution::discovery::{AgentUnderTest, check_aim};
+use crate::execution::loopback::ProcessEnvironment;
 use crate::model::agent::Agent;
 use crate::model::case::Action;
 use crate::model::case_runs::RequiredRuns;

@@ -7,7 +7,7 @@ use fencelab_devices::Power;
 
 use super::RunTiming;
 use crate::check::every_action::steady_message;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 use crate::model::run::{AgentExit, AgentRun};

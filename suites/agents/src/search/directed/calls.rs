@@ -4,8 +4,8 @@
 use fencelab_devices::shape::NamingScheme;
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power, SiteVariation};
 
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::emulation;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::emulation;
 use crate::model::account::Account;
 use crate::model::call_detail::{CallDetail, PacemakerVersion, PasswordStyle, UserStyle};
 use crate::model::case::{Action, Case, OptionMode};

@@ -3,7 +3,7 @@
 use fencelab_devices::fault::{ErrorNames, Fault, FaultArgument, FaultDirection, FaultKind, RequestKind};
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, OptionMode};
 use crate::model::change::CaseChange;

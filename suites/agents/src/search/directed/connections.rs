@@ -2,7 +2,7 @@
 
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::AddressForm::{InPlug, Ipv6, Ipv6InBrackets, Name, WithPort};
 use crate::model::call_detail::CallDetail::{self, Address, Certificate, KeyFile, Only, Tls};
 use crate::model::call_detail::CertificateKind::{Expired, OtherName, Right, Untrusted};

@@ -7,7 +7,7 @@ use fencelab_base::sync::lock;
 use fencelab_devices::variant::DeviceVariant;
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power, SiteVariation};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::Action;
 use crate::model::change::CaseChange;
 use crate::model::coverage::SetPart;

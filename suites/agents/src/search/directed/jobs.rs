@@ -4,7 +4,8 @@
 use fencelab_devices::PowerCommand;
 use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
+use crate::model::case::Action;
 use crate::model::change::CaseChange;
 use crate::model::coverage::SetPart;
 use crate::model::directed_case::DirectedCase;
@@ -35,11 +36,21 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     cases.extend(faults.of_checks(own).into_iter().map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)));
     let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
+    // If some servers go off and others go on, neither state gives each of them work to do.
+    let is_mixed = base.action == Action::Call && !own.writes.commands.is_empty();
+    let starts = if is_mixed { vec![usual, usual.opposite()] } else { vec![usual] };
+    for power in starts.iter().skip(1) {
+        cases.extend(faults.of_checks(own).into_iter().map(|it| case("other state", *power, None, it)));
+    }
     for device in &space.further_devices {
         let position = job::position_of_faulty(jobs, &space.case(base.action, usual, &[device]));
         let of_writes = position.into_iter().flat_map(|position| faults.of_each_write(&jobs[position]));
         let all = [vec![Fault::new(FaultKind::Drop)]].into_iter().chain(of_writes);
-        cases.extend(all.map(|it| case("further device", usual, Some(device), it)));
+        for fault in all {
+            cases.extend(
+                starts.iter().map(|power| case("further device", *power, Some(device), fault.clone())),
+            );
+        }
     }
     cases
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencelab_devices::fault::Fault;
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, DEBUG_FILE};
 use crate::model::change::CaseChange;

@@ -5,7 +5,7 @@
 
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::{Action, SWITCH};
 use crate::model::change::CaseChange;
 use crate::model::directed_case::DirectedCase;

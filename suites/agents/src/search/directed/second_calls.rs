@@ -4,7 +4,7 @@ use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::{DeviceSpec, Power};
 
 use super::unanswered::{CLAIMS, can_close_port};
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::Action;
 use crate::model::change::CaseChange;

@@ -5,7 +5,7 @@ use fencelab_devices::{DeviceSpec, Power};
 use fencelab_exec::sandbox::agents;
 use fencelab_exec::{agent_sandbox, testability};
 
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::Action;
 use crate::model::change::CaseChange;

@@ -10,8 +10,8 @@ use fencelab_exec::lines::FollowedAgent;
 
 use super::conditions::{self, OptionUse};
 use super::variations::{around_change, is_name_of, is_word, may_be_guessed};
-use crate::exec::arguments::PLUG;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::arguments::PLUG;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
 use crate::model::change::CaseChange;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::format::{CaseResult, StoredCase};
-use crate::exec::substitutes::DeviceSubstitutes;
+use crate::execution::substitutes::DeviceSubstitutes;
 use crate::model::condition;
 use crate::search::sequence::{CaseFeedback, PlannedCase};
 use crate::search::space::SearchSpace;

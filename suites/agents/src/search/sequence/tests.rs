@@ -5,8 +5,8 @@ use std::path::Path;
 use fencelab_devices::DeviceSpec;
 
 use super::*;
-use crate::exec::discovery::AgentUnderTest;
-use crate::exec::substitutes::ImpostorIndex;
+use crate::execution::discovery::AgentUnderTest;
+use crate::execution::substitutes::ImpostorIndex;
 use crate::model::agent::Agent;
 use crate::model::metadata::AgentMetadata;
 use crate::search::plan::Plan;

@@ -58,7 +58,9 @@ pub(super) enum PathUse {
     MakeNode,
     /// It makes an entry in a folder, and fails if that exists.
     Create,
-    /// It removes an entry from a folder.
+    /// It removes a file or a link, or a folder if its flags say so.
+    Unlink,
+    /// It removes a folder, or moves an entry away.
     Remove,
     /// It makes or replaces an entry.
     Replace,
@@ -92,7 +94,7 @@ const PATH_ARGUMENTS: &[PathArgument] = &[
     at(libc::SYS_mkdirat, 1, PathUse::Create),
     at(libc::SYS_symlinkat, 2, PathUse::Create),
     at(libc::SYS_linkat, 3, PathUse::Create),
-    at(libc::SYS_unlinkat, 1, PathUse::Remove),
+    at(libc::SYS_unlinkat, 1, PathUse::Unlink),
     at(libc::SYS_renameat2, 1, PathUse::Remove),
     at(libc::SYS_renameat2, 3, PathUse::Replace),
     at(libc::SYS_fchmodat, 1, PathUse::Change),
@@ -118,7 +120,7 @@ const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[
     plain(libc::SYS_mkdir, 0, PathUse::Create),
     plain(libc::SYS_symlink, 1, PathUse::Create),
     plain(libc::SYS_link, 1, PathUse::Create),
-    plain(libc::SYS_unlink, 0, PathUse::Remove),
+    plain(libc::SYS_unlink, 0, PathUse::Unlink),
     plain(libc::SYS_rmdir, 0, PathUse::Remove),
     plain(libc::SYS_rename, 0, PathUse::Remove),
     plain(libc::SYS_rename, 1, PathUse::Replace),
@@ -180,6 +182,9 @@ impl AskedCalls {
             let rule = [load_argument(0)].into_iter().chain(known).chain([refuse(libc::EAFNOSUPPORT)]);
             rules.push((libc::SYS_socket, rule.collect()));
         }
+        // ssh-agent hides its memory in this way, and with it the addresses in its calls. The error 0 pretends success.
+        let is_hiding = bpf::jump_if_equal(libc::PR_SET_DUMPABLE as u32, 0, 1);
+        rules.push((libc::SYS_prctl, vec![load_argument(0), is_hiding, refuse(0), ALLOW]));
 
         for argument in path_arguments() {
             if argument.usage == PathUse::Open {

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::unistd::{AccessFlags, access};
 
 use super::caller::Caller;
 use super::calls::{self, PathArgument, PathUse, WRITING_FLAGS};
@@ -25,6 +26,8 @@ const OWN_DESCRIPTORS: [&str; 6] =
 const TERMINALS: &str = "/dev/pts";
 /// The start of the paths of POSIX semaphores, without which Python cannot start worker processes.
 const SEMAPHORES: &str = "/dev/shm/sem.";
+/// libuuid writes this file if it may, for example when Ansible starts. An ordinary user may not, and it does without.
+const UUID_CLOCK: &str = "/var/lib/libuuid/clock.txt";
 
 /// What tells a file from a later one that gets the same inode.
 type FileIdentity = (u64, u64, Option<std::time::SystemTime>);
@@ -108,15 +111,18 @@ impl FilePolicy {
             return if is_ordinary { Answer::Allow } else { self.open(caller, &path, flags) };
         }
 
-        self.copy_into_home(&path);
+        // `rm` has seen a link there, and would fail if a folder took its place.
+        let is_unlink = usage == PathUse::Unlink && !(has_folder && flags & libc::AT_REMOVEDIR != 0);
+        self.copy_into_home(path.parent().filter(|_| is_unlink).unwrap_or(&path));
         let exists = path.symlink_metadata().is_ok();
         match usage {
             PathUse::Open => self.open(caller, &path, flags),
             PathUse::MakeNode => self.create_channel(&path),
             // The kernel refuses these by itself, and callers such as `mkdir -p` and `rm -f` expect its error.
             PathUse::Create if exists => Answer::Allow,
-            PathUse::Remove | PathUse::Change if !exists => Answer::Allow,
-            PathUse::Create | PathUse::Remove | PathUse::Replace => self.change(real_entry(&path)),
+            PathUse::Unlink | PathUse::Remove | PathUse::Change if !exists => Answer::Allow,
+            PathUse::Create => self.write(real_entry(&path)),
+            PathUse::Unlink | PathUse::Remove | PathUse::Replace => self.change(real_entry(&path)),
             PathUse::Change | PathUse::ChangeOpenFile => self.change(real_path(&path)),
         }
     }
@@ -161,7 +167,7 @@ impl FilePolicy {
             Ok(metadata) if is_special(&metadata) => metadata,
             _ if flags & WRITING_FLAGS == 0 => return Answer::Allow,
             Err(_) if flags & libc::O_CREAT == 0 => return Answer::Allow,
-            _ => return self.change(real),
+            _ => return self.write(real),
         };
 
         let is_allowed = if channels::is_channel(metadata.file_type()) {
@@ -233,6 +239,19 @@ impl FilePolicy {
         }
         self.blocked.channels.extend((self.blocked.channels.len() < ATTEMPT_LIMIT).then_some(real));
         Answer::Refuse(Errno::EACCES)
+    }
+
+    /// Decides about writing or creating a file. An attempt that fails outside the sandbox too is not noted.
+    fn write(&mut self, real: PathBuf) -> Answer {
+        if !self.is_read_only || real.starts_with(&self.own_folder) {
+            return self.change(real);
+        }
+        let target = real.parent().filter(|_| !real.exists()).unwrap_or(&real);
+        match access(target, AccessFlags::W_OK) {
+            Err(error @ (Errno::ENOENT | Errno::ENOTDIR | Errno::EACCES)) => Answer::Refuse(error),
+            _ if real == Path::new(UUID_CLOCK) => Answer::Refuse(Errno::EACCES),
+            _ => self.change(real),
+        }
     }
 
     fn change(&mut self, real: PathBuf) -> Answer {

@@ -82,7 +82,7 @@ fn filler() -> NamedIntent {
 }
 
 fn contains(text: &[u8], part: &[u8]) -> bool {
-    !part.is_empty() && text.windows(part.len()).any(|window| window == part)
+    !part.is_empty() && memchr::memmem::find(text, part).is_some()
 }
 
 impl ConsoleClassifier {

@@ -1,5 +1,7 @@
 //! Masks communities in datagrams that cannot be decoded.
 
+use memchr::memmem::find;
+
 use crate::Secret;
 use crate::snmp::value::tag;
 
@@ -25,10 +27,6 @@ pub(super) fn communities<'a>(bytes: &mut [u8], known: impl Iterator<Item = &'a 
             from = end;
         }
     }
-}
-
-fn find(bytes: &[u8], needle: &[u8]) -> Option<usize> {
-    bytes.windows(needle.len()).position(|window| window == needle)
 }
 
 /// Finds the community even if lengths are wrong, by the pattern of a sequence, an integer 0 or 1, and

@@ -45,6 +45,6 @@ pub(super) fn start(line: &[u8]) -> Option<(&[u8], Vec<u8>)> {
 
 /// Splits a text at the first occurrence of `words`.
 fn cut<'a>(text: &'a [u8], words: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let at = text.windows(words.len()).position(|part| part == words)?;
+    let at = memchr::memmem::find(text, words)?;
     Some((text.get(..at)?, text.get(at + words.len()..)?))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::approach::Approach;
-use crate::exec::discovery::AgentUnderTest;
+use crate::execution::discovery::AgentUnderTest;
 use crate::model::case_runs::PlayedCase;
 use crate::model::property::Property;
 use crate::model::source::{AgentSources, Point, RunTrace, Statement};

@@ -1,0 +1,115 @@
+//! One emulated device in the rack of a tested command.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fencelab_base::sync::lock;
+use fencelab_devices::fault::{Fault, FaultArgument};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_learn::RecordedJob;
+use fencelab_transcript::Transcript;
+
+use crate::execution::client::ClientSettings;
+use crate::execution::emulation;
+use crate::model::account::Account;
+use crate::model::case::{Action, Case};
+
+/// The least time of an answer. It keeps a reading and the command after it apart.
+const SHORTEST_ANSWER: Duration = Duration::from_millis(1);
+/// The delay of a plug whose device shows a state such as "PoweringOff". Without one, that state would never mislead.
+const TIME_BETWEEN_STATES: Duration = Duration::from_secs(120);
+
+/// A recorded device, and the emulated one that stands for it.
+#[derive(Debug)]
+pub struct TestedDevice {
+    /// The name of its transcript, without the extension.
+    pub name: String,
+    /// The emulated device.
+    pub spec: Arc<DeviceSpec>,
+    /// What the recorded command has written to it.
+    pub writes: RecordedJob,
+    /// Whether the command uses it only if another device fails.
+    pub is_fallback: bool,
+    /// For a fallback, the fault of the rack's first device that makes the command use it.
+    pub(super) trigger: Option<Fault>,
+    /// Whether its power commands come from the marks of the recording, and not from its requests.
+    pub is_marked: bool,
+    /// The facts about the command for this device.
+    pub(super) settings: Arc<ClientSettings>,
+    /// The login that it accepts.
+    pub(super) credentials: Credentials,
+    recording: Transcript,
+    /// Each description that was asked for, with its delay and its [adapted](Self::adapt) copy.
+    adapted: Mutex<Vec<(Duration, [Arc<DeviceSpec>; 2])>>,
+}
+
+impl TestedDevice {
+    /// Creates the device, and asks it for the job of the recording.
+    #[must_use]
+    pub fn new(
+        name: String,
+        settings: Arc<ClientSettings>,
+        recording: Transcript,
+        spec: Arc<DeviceSpec>,
+    ) -> Self {
+        let mut credentials = settings.credentials.clone();
+        if let Some(user) = &settings.recorded_user {
+            credentials.user.clone_from(user);
+        }
+        let writes = RecordedJob::play(&spec, &recording);
+        Self {
+            name,
+            spec,
+            writes,
+            is_fallback: false,
+            trigger: None,
+            is_marked: false,
+            settings,
+            credentials,
+            recording,
+            adapted: Mutex::default(),
+        }
+    }
+
+    /// Returns a copy of a description that accepts the command's login, and that switches at once. Slow plugs come from
+    /// the faults of a case, so that the speed of the recorded device decides nothing.
+    pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>, faults: &[Fault]) -> Arc<DeviceSpec> {
+        let shows_state = faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State);
+        let delay = if shows_state { TIME_BETWEEN_STATES } else { Duration::ZERO };
+        let mut adapted = lock(&self.adapted);
+        if let Some((_, [_, copy])) =
+            adapted.iter().find(|(own, [known, _])| *own == delay && Arc::ptr_eq(known, spec))
+        {
+            return Arc::clone(copy);
+        }
+
+        let mut copy = spec.accepting_recorded_login(&self.recording, &self.settings.login);
+        let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
+        (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);
+        for time in [&mut answers.login, &mut answers.status, &mut answers.command, &mut answers.other] {
+            *time = SHORTEST_ANSWER.max(*time);
+        }
+        let copy = Arc::new(copy);
+        adapted.push((delay, [Arc::clone(spec), Arc::clone(&copy)]));
+        copy
+    }
+
+    pub(super) fn account(&self) -> Account {
+        Account { user: self.credentials.user.clone(), password: self.credentials.password.clone() }
+    }
+
+    /// Returns the power that the recorded command has found.
+    pub(super) fn recorded_power(&self) -> Option<Power> {
+        RecordedJob::first_reading(&self.recording)
+    }
+
+    /// Creates the device. All its plugs begin with this power.
+    pub(super) fn create(&self, power: Power, seed: u64, fault: Option<&Fault>) -> Device {
+        let spec = self.adapt(&self.spec, &[]);
+        let case = Case::healthy(&spec.id, "", Action::Call, "", power);
+        let mut device = emulation::create_device(&spec, &case, &self.account(), seed);
+        device.plant_mut().start_with(std::iter::repeat_n(power, spec.plant.plugs.len()));
+        device.set_faults(Vec::from_iter(fault.cloned()));
+        device
+    }
+}
