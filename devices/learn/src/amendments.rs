@@ -1,21 +1,21 @@
 //! Adds to a draft what experiments with its agent have shown.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use fencelab_devices::{LeftOut, Power};
 
-use crate::description::{list, quoted};
+use crate::description::{amend, state};
 use crate::device::{LearnedDevice, NamedTranscript, StateWords, acts_of};
 use crate::dialogue::words::usual_meaning;
 use crate::escape::escape_controls;
 use crate::note::{Certainty, LearnNote};
+use crate::values::{list, table};
 
 /// The faces whose states are words in a text.
 const TEXT_FACES: [&str; 3] = ["http", "console", "command"];
-/// The start of the key `provenance`.
-const PROVENANCE: &str = "\nprovenance = { ";
+/// The path of the table `provenance`.
+const PROVENANCE: &[&str] = &["device", "provenance"];
 /// The name of the state that no agent knows.
 const UNKNOWN: &str = "unknown";
 
@@ -112,15 +112,16 @@ impl LearnedDevice {
     /// Says in the description which cases it cannot judge.
     pub fn leave_out(&mut self, parts: &[LeftOut]) {
         let parts = BTreeSet::from_iter(parts.iter().copied());
-        self.toml =
-            with_provenance(&self.toml, "left-out", &Vec::from_iter(parts.iter().map(|part| part.name())));
+        if !parts.is_empty() {
+            amend(&mut self.toml, PROVENANCE, "left-out", list(parts.iter().map(|part| part.name())));
+        }
         Arc::make_mut(&mut self.spec).provenance.left_out = parts.into_iter().collect();
     }
 
     /// Says in the description that the agent reads the state where the draft shows it, and from no fixed text.
     pub fn note_proved_state(&mut self) {
-        let with_key = self.toml.replacen(PROVENANCE, &format!("{PROVENANCE}state-proved = true, "), 1);
-        self.toml = with_key.replacen("\nformat = \"1.0\"", "\nformat = \"1.1\"", 1);
+        amend(&mut self.toml, PROVENANCE, "state-proved", true);
+        amend(&mut self.toml, &[], "format", "1.1");
     }
 
     /// Adds something that an experiment has shown, for those who read the output and those who read the description.
@@ -140,14 +141,9 @@ impl LearnedDevice {
             return self.toml.clone();
         }
 
-        let mut tables = String::new();
+        let mut tables = Vec::new();
         let mut add = |name: &str, means: &str, shows: &str, source: &str| {
-            let [name, shows] = [name, shows].map(quoted);
-            let _ = writeln!(
-                tables,
-                "\n[[face.{face_name}.state]]\nname = {name}\nmeans = \"{means}\"\nseen = [{{ shows = {shows} }}]\n\
-                 source = \"{source}\""
-            );
+            tables.push(state(name, means, table! { "shows" => shows }, source));
         };
         if face.get("state").is_none() {
             add("power-on", "on", &words.on, "the recordings");
@@ -166,7 +162,11 @@ impl LearnedDevice {
             );
             faults.push(format!("state({})", state.name()));
         }
-        with_provenance(&self.toml, "unconfirmed", &faults) + &tables
+
+        let mut description = self.toml.clone();
+        amend(&mut description, PROVENANCE, "unconfirmed", list(faults));
+        amend(&mut description, &["face", face_name], "state", tables);
+        description
     }
 
     pub(crate) fn text_face(&self) -> Option<(&'static str, toml::Value)> {
@@ -177,18 +177,6 @@ impl LearnedDevice {
 
 fn entries<'a>(table: &'a toml::Value, key: &str) -> impl Iterator<Item = &'a toml::Value> + use<'a> {
     table.get(key).and_then(toml::Value::as_array).into_iter().flatten()
-}
-
-/// Adds a list to the key `provenance`, unless it is empty.
-fn with_provenance(description: &str, key: &str, values: &[impl AsRef<str>]) -> String {
-    if values.is_empty() {
-        return description.to_owned();
-    }
-    description.replacen(
-        PROVENANCE,
-        &format!("{PROVENANCE}{key} = [{}], ", list(values.iter().map(AsRef::as_ref))),
-        1,
-    )
 }
 
 #[cfg(test)]

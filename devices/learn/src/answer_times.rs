@@ -7,10 +7,11 @@ use std::time::Duration;
 use fencelab_devices::replay::Timeline;
 use fencelab_devices::time::{AnswerTimes, has_measured_times};
 use fencelab_devices::{CommandFace, DeviceSpec, PlugDelays, duration, recorded_timeline};
-use toml::de::DeTable;
 
+use crate::description::amend;
 use crate::device::{LearnedDevice, NamedTranscript};
 use crate::note::{Certainty, LearnNote};
+use crate::values::{in_braces, pairs};
 
 /// Shorter times say more about the recording machine than about the device.
 const SHORTEST: Duration = Duration::from_millis(100);
@@ -43,7 +44,7 @@ pub(crate) fn add(learned: &mut LearnedDevice, transcripts: &[NamedTranscript]) 
         return;
     }
 
-    learned.toml = with_times(&learned.toml, "answer", &times.named());
+    add_times(&mut learned.toml, "answer", &times.named());
     Arc::make_mut(&mut learned.spec).plant.answers = times;
 
     let list = times.named().map(|(kind, time)| format!("{kind} {}", duration::format(time))).join(", ");
@@ -60,33 +61,18 @@ impl LearnedDevice {
     #[must_use]
     pub fn add_times_to(&self, description: &str) -> String {
         let PlugDelays { off, on, soft_off, .. } = self.spec.plant.timing;
-        let description = with_times(description, "answer", &self.spec.plant.answers.named());
-        with_times(&description, "delay", &[("off", off), ("on", on), ("soft-off", soft_off)])
+        let mut description = description.to_owned();
+        add_times(&mut description, "answer", &self.spec.plant.answers.named());
+        add_times(&mut description, "delay", &[("off", off), ("on", on), ("soft-off", soft_off)]);
+        description
     }
 }
 
 /// Adds a table of times to `[plant]`, unless all are zero.
-fn with_times(description: &str, key: &str, times: &[(&str, Duration)]) -> String {
-    let mut description = description.to_owned();
-    if times.iter().all(|(_, time)| time.is_zero()) {
-        return description;
+fn add_times(description: &mut String, key: &str, times: &[(&str, Duration)]) {
+    if times.iter().any(|(_, time)| !time.is_zero()) {
+        amend(description, &["plant"], key, in_braces(pairs(times.iter().copied())));
     }
-
-    let entries: Vec<String> =
-        times.iter().map(|(name, time)| format!("{name} = \"{}\"", duration::format(*time))).collect();
-    if let Some(end) = end_of_header(&description, "plant") {
-        description.insert_str(end, &format!("\n{key} = {{ {} }}", entries.join(", ")));
-    }
-    description
-}
-
-/// Returns the end of the line that opens a table. The parser finds it, so its layout does not matter, and neither
-/// does a recorded answer that contains such a line.
-fn end_of_header(description: &str, table: &str) -> Option<usize> {
-    let document = DeTable::parse(description).ok()?;
-    let (name, _) = document.get_ref().iter().find(|(name, _)| name.get_ref() == table)?;
-    let start = name.span().end;
-    Some(start + description[start..].lines().next()?.len())
 }
 
 /// Returns the transcripts with all invented times set to zero, as in a log that has none.
@@ -118,8 +104,9 @@ mod tests {
         let description =
             "[device]\nnote = '''\n[plant]\n'''\n[ plant ] # the outlets\nplugs = []\n[plant.naming]\n";
 
-        let changed = with_times(description, "delay", &[("off", Duration::from_secs(2))]);
+        let mut changed = description.to_owned();
+        add_times(&mut changed, "delay", &[("off", Duration::from_secs(2))]);
 
-        assert_eq!(changed, description.replace("outlets\n", "outlets\ndelay = { off = \"2s\" }\n"));
+        assert_eq!(changed, description.replace("[]\n", "[]\ndelay = { off = \"2s\" }\n"));
     }
 }

@@ -1,18 +1,19 @@
 //! Writes the table `[call]` of a draft, from the calls that its transcripts were recorded with.
 
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use fencelab_transcript::Transcript;
 use fencelab_transcript::call::{CallTemplate, CallText};
+use toml_edit::Table;
 
-use crate::description::{list, quoted};
+use crate::description::amend;
 use crate::device::{LearnedDevice, NamedTranscript};
+use crate::values::{TableEdits, in_braces, introduced, list, pairs, table};
 
 /// Adds the recorded call to a draft, if there is one.
 pub(crate) fn add(learned: &mut LearnedDevice, transcripts: &[NamedTranscript]) {
     let Some(call) = merge(transcripts) else { return };
-    write(&mut learned.toml, &call);
+    amend(&mut learned.toml, &[], "call", call_table(&call));
     Arc::make_mut(&mut learned.spec).provenance.call = Some(call);
 }
 
@@ -47,21 +48,15 @@ fn has_succeeded(transcript: &Transcript) -> bool {
     transcript.actions().iter().any(|action| action.exit() == Some(0))
 }
 
-fn write(text: &mut String, call: &CallTemplate) {
-    text.push_str("\n# How the agent was called. Tests call it in the same way.\n[call]\n");
-    let _ = writeln!(text, "program = {}", quoted(&call.program));
-
+fn call_table(call: &CallTemplate) -> Table {
+    let mut table = table! { "program" => &call.program };
     let CallText { env, arguments, input } = &call.fill(&[]);
     let lists =
         [("env", env), ("arguments", arguments), ("input", input), ("without-plug", &call.without_plug)];
     for (key, words) in lists.into_iter().filter(|(_, words)| !words.is_empty()) {
-        let _ = writeln!(text, "{key} = [{}]", list(words.iter().map(String::as_str)));
+        table.set(key, list(words));
     }
-    if let Some(user) = &call.user {
-        let _ = writeln!(text, "user = {}", quoted(user));
-    }
-
-    let actions: Vec<String> =
-        call.actions.iter().map(|(action, word)| format!("{} = {}", quoted(action), quoted(word))).collect();
-    let _ = writeln!(text, "actions = {{ {} }}", actions.join(", "));
+    table.set("user", call.user.as_ref());
+    table.set("actions", in_braces(pairs(&call.actions)));
+    introduced("How the agent was called. Tests call it in the same way.", table)
 }

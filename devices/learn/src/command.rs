@@ -6,7 +6,6 @@
 mod find;
 mod write;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::Device;
@@ -16,7 +15,6 @@ use fencelab_devices::spec::DeviceSpec;
 use self::find::{CallFindings, CallStep};
 use crate::audit::{self, AuditedRequest};
 use crate::call_player::{self, CallPlayer};
-use crate::description;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::difference::AnswerDifference;
 use crate::error::LearnError;
@@ -35,18 +33,12 @@ pub(super) fn learn(
 ) -> Result<LearnedDevice, LearnError> {
     let found = find::find(transcripts)?;
     let mut notes = Vec::new();
-    let tables = write::tables(&found, options, &mut notes)?;
-    let draft_text = |lists_evidence: bool| {
-        let mut text = description::head(transcripts);
-        description::device(&mut text, transcripts, options, lists_evidence, None);
-        text + &tables
-    };
-    let spec = DeviceSpec::parse(Path::new("device.toml"), &draft_text(false), Path::new("."))
-        .map_err(LearnError::Broken)?;
+    let description = write::write(&found, transcripts, options, &mut notes)?;
+    let spec = description.load()?;
     notes.sort_by_key(|note| note.certainty);
     let mut proof = check(&spec, transcripts)?;
     rehearse(&spec, &found, &mut proof);
-    Ok(LearnedDevice { toml: draft_text(true), recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml: description.text(), recorded: None, notes, proof, spec })
 }
 
 /// Makes the calls of the recorded agent, for the recorded plug and for another one.

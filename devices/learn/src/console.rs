@@ -128,15 +128,14 @@ fn draft(
     let mut steps = steps::steps(read, identity)?;
     let orders = orders::classify(read, &mut steps)?;
     let mut found = find(read, &steps, &orders, &options.plugs)?;
-    let text = |lists_evidence: bool| write::write(read, &found, transcripts, options, lists_evidence);
-    let spec = proof::spec(&text(false))?;
+    let description = write::write(read, &found, transcripts, options);
+    let spec = description.load()?;
     let mut proof = proof::prove(&spec, read, &found.starts);
     rehearsal::rehearse(&spec, read, &steps, &found, &mut proof);
-    let toml = text(true);
     let mut notes = std::mem::take(&mut found.notes);
     orders.found.report_doubts(&mut notes, &mut proof);
     notes.sort_by_key(|note| note.certainty);
-    Ok(LearnedDevice { toml, recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml: description.text(), recorded: None, notes, proof, spec })
 }
 
 /// Analyses the recorded steps, and returns everything that the draft needs.

@@ -1,82 +1,126 @@
-//! Writes the start of a learnt `device.toml`: the opening comment and the table `[device]`, which are the same
-//! for all protocols.
+//! Assembles, loads and amends a learnt `device.toml`, and builds the parts that are the same for all protocols.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
+use std::path::Path;
+use std::sync::Arc;
 
-pub(crate) use fencelab_devices::spec::toml_text::{list, quoted};
+use fencelab_devices::{DeviceSpec, Power};
+use toml_edit::{DocumentMut, Item, Table, Value};
 
 use crate::device::{LearnOptions, NamedTranscript, evidence_name};
-use crate::escape::escape_controls;
+use crate::error::LearnError;
+use crate::values::{IntoItem, TableEdits, braces, list, rows, table};
 
 /// The length of the date at the start of a timestamp.
 const DATE_LENGTH: usize = "YYYY-MM-DD".len();
 
-/// Returns the start of the file, up to the heading of the table `[device]`.
-pub(crate) fn head(transcripts: &[NamedTranscript]) -> String {
-    let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
-    format!(
-        "# Written by `fencelab learn` from {}.\n# Comments mark what is only likely. Anything that \
-         the recordings do not show is left out.\nformat = \"1.0\"\n\n[device]\n",
-        escape_controls(&names.join(", "))
-    )
+/// A draft while it is being built.
+pub(crate) struct Description<'a> {
+    pub(crate) transcripts: &'a [NamedTranscript],
+    pub(crate) device: Table,
+    pub(crate) plant: Table,
+    /// The name of the face, and its table.
+    pub(crate) face: (&'static str, Table),
 }
 
-/// Appends the keys of the table `[device]` to `text`. Their values come from `options`, or else from the
-/// headers of the transcripts.
+impl Description<'_> {
+    /// Returns the text of `device.toml`.
+    pub(crate) fn text(&self) -> String {
+        self.render(self.device.clone(), self.face.1.clone())
+    }
+
+    /// Loads the draft without the keys that name files, because its folder does not exist yet.
+    pub(crate) fn load(&self) -> Result<Arc<DeviceSpec>, LearnError> {
+        let (mut device, mut face) = (self.device.clone(), self.face.1.clone());
+        device.remove("evidence");
+        face.retain(|key, _| !["answers", "resources"].contains(&key));
+        DeviceSpec::parse(Path::new("device.toml"), &self.render(device, face), Path::new("."))
+            .map_err(LearnError::Broken)
+    }
+
+    fn render(&self, device: Table, face: Table) -> String {
+        let mut faces = table! { self.face.0 => face };
+        faces.set_implicit(true);
+        let mut root =
+            table! { "format" => "1.0", "device" => device, "plant" => self.plant.clone(), "face" => faces };
+
+        let names = Vec::from_iter(file_names(self.transcripts)).join(", ");
+        root.explain("format", &format!("Written by `fencelab learn` from {names}."));
+        root.explain(
+            "format",
+            "Comments mark what is only likely. Anything that the recordings do not show is left out.",
+        );
+        DocumentMut::from(root).to_string()
+    }
+}
+
+/// Sets a key of a finished description, below the tables in `path`. Further tables are appended to an array of
+/// tables. A text that is no description stays as it is, and fails when it is loaded.
+pub(crate) fn amend(description: &mut String, path: &[&str], key: &str, value: impl IntoItem) {
+    let Ok(mut document) = description.parse::<DocumentMut>() else { return };
+    let Some(parent) = path.iter().try_fold(document.as_item_mut(), Item::get_mut) else { return };
+    match (parent.get_mut(key), value.into_item()) {
+        (Some(Item::ArrayOfTables(tables)), Item::ArrayOfTables(further)) => tables.extend(further),
+        (Some(old), new) => *old = new,
+        (None, _) => return,
+    }
+    if let Some(braces) = parent.as_inline_table_mut() {
+        braces.fmt();
+    }
+    *description = document.to_string();
+}
+
+/// Returns the names of the transcripts in the device's folder.
+pub(crate) fn file_names(transcripts: &[NamedTranscript]) -> impl Iterator<Item = &str> {
+    transcripts.iter().map(|named| evidence_name(&named.name))
+}
+
+/// Returns the value of `plant.plugs`.
+pub(crate) fn plugs(plugs: impl IntoIterator<Item = (impl IntoItem, Power)>) -> Value {
+    rows(plugs.into_iter().map(|(name, power)| table! { "name" => name, "power" => power }))
+}
+
+/// Returns an entry of a face's `state`.
+pub(crate) fn state(name: &str, means: impl IntoItem, seen: Table, source: impl IntoItem) -> Table {
+    table! { "name" => name, "means" => means, "seen" => list([seen]), "source" => source }
+}
+
+/// Returns the table `[device]`. Its values come from `options`, or else from the headers of the transcripts.
 ///
-/// With `lists_evidence`, the key `evidence` names the transcripts. A draft that is loaded before its folder
-/// exists has to leave that key out. `default_agent` is listed if no fence agent was recorded.
+/// `default_agent` is listed if no fence agent was recorded.
 pub(crate) fn device(
-    text: &mut String,
     transcripts: &[NamedTranscript],
     options: &LearnOptions,
-    lists_evidence: bool,
     default_agent: Option<&str>,
-) {
-    write_identity(text, transcripts, options);
-    write_agents(text, transcripts, default_agent);
-    if lists_evidence {
-        let names = transcripts.iter().map(|named| evidence_name(&named.name));
-        let _ = writeln!(text, "evidence = [{}]", list(names));
-    }
-    write_provenance(text, transcripts);
-}
-
-/// Writes the keys `vendor`, `model` and `firmware`.
-fn write_identity(text: &mut String, transcripts: &[NamedTranscript], options: &LearnOptions) {
+) -> Table {
     // An imported SNMP walk does not name its device, so prefer a transcript that does.
     let with_vendor = transcripts.iter().find(|named| named.transcript.header.device.vendor != "unknown");
     let source = with_vendor.or(transcripts.first());
     let recorded = source.map(|named| named.transcript.header.device.clone()).unwrap_or_default();
 
-    let vendor = options.vendor.as_deref().unwrap_or(&recorded.vendor);
-    let model = options.model.as_deref().unwrap_or(&recorded.model);
-    let _ = writeln!(text, "vendor = {}", quoted(vendor));
-    let _ = writeln!(text, "model = {}", quoted(model));
-    if let Some(firmware) = options.firmware.as_ref().or(recorded.firmware.as_ref()) {
-        let _ = writeln!(text, "firmware = {}", quoted(firmware));
+    table! {
+        "vendor" => options.vendor.as_ref().unwrap_or(&recorded.vendor),
+        "model" => options.model.as_ref().unwrap_or(&recorded.model),
+        "firmware" => options.firmware.as_ref().or(recorded.firmware.as_ref()),
+        "agents" => agents(transcripts, default_agent),
+        "evidence" => list(file_names(transcripts)),
+        "provenance" => provenance(transcripts),
     }
 }
 
-/// Writes the key `agents`, with the recorded clients that are fence agents.
-fn write_agents(text: &mut String, transcripts: &[NamedTranscript], default_agent: Option<&str>) {
-    let mut agents: BTreeSet<&str> = transcripts
+/// Returns the recorded clients that are fence agents.
+fn agents(transcripts: &[NamedTranscript], default_agent: Option<&str>) -> Value {
+    let agents: BTreeSet<&str> = transcripts
         .iter()
         .filter_map(|named| named.transcript.header.speaker.as_ref())
         .map(|speaker| speaker.name.as_str())
         .filter(|name| name.starts_with("fence_") || name.starts_with("external/"))
         .collect();
-    if agents.is_empty()
-        && let Some(agent) = default_agent
-    {
-        agents.insert(agent);
-    }
-    let _ = writeln!(text, "agents = [{}]", list(agents));
+    if agents.is_empty() { list(default_agent) } else { list(agents) }
 }
 
-/// Writes the key `provenance`, which says when and how the transcripts were made.
-fn write_provenance(text: &mut String, transcripts: &[NamedTranscript]) {
+/// Returns when and how the transcripts were made.
+fn provenance(transcripts: &[NamedTranscript]) -> Value {
     let mut provenances =
         transcripts.iter().filter_map(|named| named.transcript.header.provenance.as_deref());
     let kind =
@@ -98,11 +142,7 @@ fn write_provenance(text: &mut String, transcripts: &[NamedTranscript]) {
         let names = names.join(", ");
         sources.push(if origin.is_empty() { names } else { format!("{names}: {origin}") });
     }
-    let _ = writeln!(
-        text,
-        "provenance = {{ kind = \"{kind}\", learnt = true, from = [{}] }}",
-        list(sources.iter().map(String::as_str))
-    );
+    braces! { "kind" => kind, "learnt" => true, "from" => list(sources) }
 }
 
 /// Returns the day and the provenance of a transcript, as far as its header has them.
@@ -116,13 +156,4 @@ fn describe_origin(named: &NamedTranscript) -> String {
         parts.push(provenance.clone());
     }
     parts.join(", ")
-}
-
-/// Writes a pattern as TOML, without further escapes if it can.
-pub(crate) fn toml_pattern(text: &str) -> String {
-    if text.contains(|letter: char| letter == '\'' || letter.is_control()) {
-        quoted(text)
-    } else {
-        format!("'{text}'")
-    }
 }

@@ -25,7 +25,6 @@ mod unconfirmed;
 mod write;
 mod xml_pattern;
 
-use std::path::Path;
 use std::sync::Arc;
 
 pub(crate) use self::answer::for_plug;
@@ -35,8 +34,6 @@ use self::model::HttpModel;
 pub(crate) use self::page::without_handlers;
 use self::proof::ProofHints;
 use self::refusals::{Refusals, Trial};
-use self::write::RecordedService;
-use crate::description;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
 use crate::http::exchange::{HttpRecording, ParsedExchange};
@@ -120,21 +117,14 @@ pub(super) fn learn(
     login.describe(&found, &refusals, &mut notes);
     let model = HttpModel::new(&found, &options.plugs, recordings.len(), &mut notes);
     LearnError::limit(model.plugs.len())?;
-    let service = RecordedService::of(transcripts);
-    let tables = write::tables(&found, &model, &login, &refusals, service, &mut notes);
-    let draft_text = |lists_evidence: bool| {
-        let mut text = description::head(transcripts);
-        description::device(&mut text, transcripts, options, lists_evidence, None);
-        text + login.device_key() + &tables
-    };
-    let spec = DeviceSpec::parse(Path::new("device.toml"), &draft_text(false), Path::new("."))
-        .map_err(LearnError::Broken)?;
+    let description = write::write(&found, &model, &login, &refusals, transcripts, options, &mut notes);
+    let spec = description.load()?;
     let hints = ProofHints { starts: &model.starts, state_names: found.state_names() };
     let mut proof = proof::prove(&spec, &recordings, &hints)?;
     proof::rehearse(&spec, &found, &model, &mut proof);
     found.orders.report_doubts(&mut notes, &mut proof);
     notes.sort_by_key(|note| note.certainty);
-    Ok(LearnedDevice { toml: draft_text(true), recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml: description.text(), recorded: None, notes, proof, spec })
 }
 
 /// Sends each recorded request to a device, and compares the answers.

@@ -13,13 +13,13 @@ mod write;
 
 pub(crate) use proof::{ask_once, send_writes};
 
-use std::path::Path;
 use std::sync::Arc;
 
 use self::access::BmcAccess;
 pub(crate) use self::audit::audit;
 use self::power::PowerHistory;
 use self::write::{BmcModel, OrderDelays};
+use crate::description::Description;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
 use crate::note::{Certainty, LearnNote};
@@ -43,11 +43,11 @@ pub(crate) fn learn(
     describe(&history, &delays, &mut notes);
     let shapes = write::has_shapes(&history);
     let found = BmcModel { access: &access, history: &history, rules: &rules, delays: &delays, shapes };
-    let spec = spec(&write::write(&found, transcripts, options, false), transcripts)?;
+    let description = write::write(&found, transcripts, options);
+    let spec = spec(&description, transcripts)?;
     let proof = proof::prove(&spec, &recordings, &history);
     notes.sort_by_key(|note| note.certainty);
-    let toml = write::write(&found, transcripts, options, true);
-    Ok(LearnedDevice { toml, recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml: description.text(), recorded: None, notes, proof, spec })
 }
 
 /// Sends the recorded commands to a described device, and compares the answers.
@@ -103,9 +103,11 @@ fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnN
 }
 
 /// Loads the draft as a device. The recorded answers are added directly, because they are not in a file yet.
-fn spec(toml: &str, transcripts: &[NamedTranscript]) -> Result<Arc<DeviceSpec>, LearnError> {
-    let parsed =
-        DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)?;
+fn spec(
+    description: &Description<'_>,
+    transcripts: &[NamedTranscript],
+) -> Result<Arc<DeviceSpec>, LearnError> {
+    let parsed = description.load()?;
     let mut recorded = RecordedAnswers::default();
     for named in transcripts {
         recorded

@@ -44,6 +44,7 @@ mod snmp;
 mod story;
 mod timing;
 mod trial;
+mod values;
 pub mod verify;
 
 use std::collections::BTreeSet;

@@ -10,21 +10,21 @@ mod resources;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::path::Path;
 use std::sync::Arc;
 
-use crate::description;
+use toml_edit::{DocumentMut, Item, Table};
+
+use crate::description::{self, Description};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
 use crate::follow::DelayBounds;
 use crate::http::exchange::{HttpRecording, ParsedExchange};
 use crate::note::{Certainty, LearnNote};
+use crate::values::{TableEdits, list};
 use crate::{only_plug, timing};
 use fencelab_devices::HttpFace;
 use fencelab_devices::RedfishFace;
 use fencelab_devices::RedfishResources;
-use fencelab_devices::duration;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Power, PowerCommand};
 use refusals::OrderKind;
@@ -115,10 +115,10 @@ pub(crate) fn learn(
     notes.push(LearnNote::new(Certainty::Certain, "resources", text));
 
     // Measure each kind of order, and find out when the service refuses it.
-    let mut delays = String::new();
-    let mut rules = String::new();
+    let [mut plant, mut face] = imported_tables(&resources);
+    let mut rules = Vec::new();
     for TimedOrder { key, command, power, what } in TIMED {
-        rules += &OrderKind { recordings: &recordings, key, command, goal: power }.rules(&mut notes);
+        rules.extend(OrderKind { recordings: &recordings, key, command, goal: power }.rules(&mut notes));
         let Some(delay) = delay(&recordings, command, power) else {
             if command != PowerCommand::SoftOff {
                 let text = format!(
@@ -129,44 +129,43 @@ pub(crate) fn learn(
             }
             continue;
         };
-        let (_, sentence) = timing::sentence(what, &delay);
-        let _ =
-            writeln!(delays, "# {sentence}\ndelay.{key} = \"{}\"", duration::format(timing::value(&delay)));
+        timing::add_delay(&mut plant, key, what, &delay);
         notes.push(timing::note(what, &delay));
     }
 
     // Find out whether the service shows that a system is still switching.
-    let mut turning = "";
     for exchange in recordings.iter().flat_map(|recording| &recording.exchanges) {
         for (power, state) in [(Power::Off, "PoweringOff"), (Power::On, "PoweringOn")] {
-            if turning.is_empty() && exchange.view().is_some_and(|view| view["PowerState"] == state) {
-                turning = "shows-turning = true\n";
+            if !face.contains_key("shows-turning")
+                && exchange.view().is_some_and(|view| view["PowerState"] == state)
+            {
+                face.set("shows-turning", true);
                 notes.push(timing::state_note(state, power, &exchange.place));
             }
         }
     }
 
     // Write the draft, and check it against the recordings.
+    face.set("resets", draft.resets.map(list));
+    face.explain("resets", "A system accepted a reset type that it did not advertise.");
+    face.set("rule", rules);
     let options = with_identity(options, transcripts, &resources);
-    let draft_text = |lists_evidence: bool| {
-        let mut text = description::head(transcripts);
-        description::device(&mut text, transcripts, &options, lists_evidence, Some("fence_redfish"));
-        let tables = resources.tables(&delays) + turning;
-        // If a system took a reset that it does not list, the key `resets` is replaced by one that includes
-        // it.
-        let Some(resets) = &draft.resets else { return text + &tables + &rules };
-        text.extend(tables.split_inclusive('\n').filter(|line| !line.starts_with("resets =")));
-        text + &format!(
-            "# A system accepted a reset type that it did not advertise.\nresets = [{}]\n",
-            description::list(resets.iter().copied())
-        ) + &rules
-    };
-    let spec = spec(&draft_text(false), &resources)?;
+    let device = description::device(transcripts, &options, Some("fence_redfish"));
+    let description = Description { transcripts, device, plant, face: ("redfish", face) };
+    let spec = spec(&description, &resources)?;
     let mut proof = proof::prove(&spec, &recordings);
     proof::rehearse(&spec, transcripts, &recordings, &mut proof);
     notes.sort_by_key(|note| note.certainty);
     let recorded = Some((RedfishResources::FILE, resources.file()));
-    Ok(LearnedDevice { toml: draft_text(true), recorded, notes, proof, spec })
+    Ok(LearnedDevice { toml: description.text(), recorded, notes, proof, spec })
+}
+
+/// Returns `[plant]` and `[face.redfish]` as a mockup with these resources would get them.
+fn imported_tables(resources: &RedfishResources) -> [Table; 2] {
+    let mut tables: DocumentMut = resources.tables().parse().unwrap_or_default();
+    let found: [Item; 2] =
+        [std::mem::take(&mut tables["plant"]), std::mem::take(&mut tables["face"]["redfish"])];
+    found.map(|table| table.into_table().unwrap_or_default())
 }
 
 /// Sends the recorded requests to a described device, and compares the answers.
@@ -226,11 +225,8 @@ fn delay(recordings: &[HttpRecording], command: PowerCommand, power: Power) -> O
 }
 
 /// Loads the draft as a device. The resources are added directly, because they are not in a file yet.
-fn spec(toml: &str, resources: &RedfishResources) -> Result<Arc<DeviceSpec>, LearnError> {
-    let line = format!("resources = {}\n", description::quoted(RedfishResources::FILE));
-    let toml = toml.replace(&line, "");
-    let parsed =
-        DeviceSpec::parse(Path::new("device.toml"), &toml, Path::new(".")).map_err(LearnError::Broken)?;
+fn spec(description: &Description<'_>, resources: &RedfishResources) -> Result<Arc<DeviceSpec>, LearnError> {
+    let parsed = description.load()?;
     let resources = Arc::new(resources.clone().into_inner());
     let mut spec = DeviceSpec::clone(&parsed);
     for face in &mut spec.faces {

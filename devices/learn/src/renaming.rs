@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use fencelab_devices::replay::volatile::pieces;
 use fencelab_devices::wording::{WordKind, has_word};
+use toml_edit::DocumentMut;
 
-use crate::description::quoted;
+use crate::description;
 use crate::device::LearnedDevice;
 use crate::dialogue::words::is_distinctive;
+use crate::values::{TableEdits, dotted, in_braces, pairs, table};
 
 /// The name of the variant.
 pub const RENAMED_VARIANT: &str = "off-in-names";
@@ -75,23 +77,21 @@ impl LearnedDevice {
     pub fn renamed_variant(&self, names: &PlugNames, prefix: &str) -> String {
         let face = self.text_face().map(|(_, face)| face.to_string()).unwrap_or_default();
         let shown = names.0.iter().filter(|name| face.contains(*name));
-        let replaced =
-            shown.map(|name| format!("{} = {}", quoted(name), quoted(&names.rename(name, prefix))));
-        let mut text = format!(
-            "\n[[variant]]\nname = \"{RENAMED_VARIANT}\"\nwhat = {}\nsource = \"an experiment with the agent\"\n\
-             basis = \"possible\"\nagent = \"may-fail\"\nreplaces = {{ {} }}\n",
-            quoted(&format!("has plugs whose names begin with `{prefix}`")),
-            Vec::from_iter(replaced).join(", ")
-        );
+        let mut variant = table! {
+            "name" => RENAMED_VARIANT,
+            "what" => format!("has plugs whose names begin with `{prefix}`"),
+            "source" => "an experiment with the agent",
+            "basis" => "possible",
+            "agent" => "may-fail",
+            "replaces" => in_braces(pairs(shown.map(|name| (name, names.rename(name, prefix))))),
+        };
 
         let plugs = &self.spec.plant.plugs;
         if plugs.iter().any(|(plug, _)| names.rename(plug, prefix) != *plug) {
-            let entries = plugs.iter().map(|(plug, power)| {
-                format!("{{ name = {}, power = \"{power}\" }}", quoted(&names.rename(plug, prefix)))
-            });
-            text += &format!("plant.plugs = [{}]\n", Vec::from_iter(entries).join(", "));
+            let renamed = plugs.iter().map(|(plug, power)| (names.rename(plug, prefix), *power));
+            variant.set("plant", dotted(table! { "plugs" => description::plugs(renamed) }));
         }
-        text
+        format!("\n{}", DocumentMut::from(table! { "variant" => vec![variant] }))
     }
 }
 

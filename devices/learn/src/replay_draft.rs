@@ -2,7 +2,6 @@
 //!
 //! The player is that of `fencelab replay`. This module only chooses the recordings, and writes their names.
 
-use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{LeftOut, Power, PowerCommand, ReplayFace, duration};
 use fencelab_transcript::call::CallTemplate;
 
-use crate::description::{self, list, quoted};
+use crate::description::{self, Description};
 use crate::device::{
     EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, StateWords, acts_of, evidence_name,
 };
@@ -22,6 +21,7 @@ use crate::note::{Certainty, LearnNote};
 use crate::only_plug::ONLY_PLUG;
 use crate::story::{ActionGoal, AgentAction};
 use crate::trial::Trial;
+use crate::values::{TableEdits, braces, introduced, list, table};
 use crate::{call, places, sandbox, timing};
 
 /// The recordings of one plug, and what they show about its power.
@@ -152,19 +152,20 @@ impl ReplayDraft {
     }
 
     fn description(&self, options: &LearnOptions) -> String {
-        let mut text = description::head(&self.evidence);
-        description::device(&mut text, &self.evidence, options, true, None);
-        text += "unchecked-login = [\"user\", \"password\"]\n";
+        let mut device = description::device(&self.evidence, options, None);
+        device.set("unchecked-login", list(["user", "password"]));
 
-        let plug = quoted(self.plug.as_deref().unwrap_or(ONLY_PLUG));
-        let [off, on] = [self.facts.off_delay, self.facts.on_delay].map(duration::format);
-        let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = {plug}, power = \"on\" }}]");
-        let _ = writeln!(text, "delay = {{ off = \"{off}\", on = \"{on}\", soft-off = \"{off}\" }}");
+        let PowerFacts { off_delay, on_delay, .. } = self.facts;
+        let plant = table! {
+            "plugs" => description::plugs([(self.plug.as_deref().unwrap_or(ONLY_PLUG), Power::On)]),
+            "delay" => braces! { "off" => off_delay, "on" => on_delay, "soft-off" => off_delay },
+        };
 
-        let names = list(played(&self.evidence).map(|named| evidence_name(&named.name)));
-        text += "\n# Each request gets the answer that it got in the same power state in these recordings.\n";
-        let _ = writeln!(text, "[face.replay]\nrecordings = [{names}]");
-        text
+        let face = introduced(
+            "Each request gets the answer that it got in the same power state in these recordings.",
+            table! { "recordings" => list(played(&self.evidence).map(|named| evidence_name(&named.name))) },
+        );
+        Description { transcripts: &self.evidence, device, plant, face: ("replay", face) }.text()
     }
 
     fn notes(&self) -> Vec<LearnNote> {

@@ -3,14 +3,13 @@
 //! RIBCL says which tag switches and which reports, so marks are not needed here. The proof is that of `verify`.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
-use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power, PowerCommand, duration};
+use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power, PowerCommand};
 use fencelab_transcript::Transcript;
 
-use crate::description::{self, quoted};
+use crate::description::{self, Description};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::difference::AnswerDifference;
 use crate::error::LearnError;
@@ -20,6 +19,7 @@ use crate::only_plug;
 use crate::story::{EvidenceLine, FIRST_EVENT_LINE};
 use crate::timing;
 use crate::trial::Trial;
+use crate::values::{dotted, in_braces, pairs, table};
 use crate::verify::DifferenceWeight;
 use crate::verify::ribcl::{FIRMWARE, IloClient, IloRecording, STATUS, compare, endpoint, find};
 
@@ -61,12 +61,12 @@ pub(crate) fn learn(
     let mut notes = vec![LearnNote::new(Certainty::Certain, "status", format!("{STATUS} reports the power"))];
 
     // Only some firmware starts a server when its button is held.
-    let plain = draft.spec()?;
+    let plain = draft.description().load()?;
     draft.hold_toggles = changes
         .iter()
         .any(|change| change.to == Power::On && draft.command(change, &plain) == Some(PowerCommand::Off));
 
-    let spec = draft.spec()?;
+    let spec = draft.description().load()?;
     for (command, what) in [
         (PowerCommand::Off, "switching off"),
         (PowerCommand::On, "switching on"),
@@ -84,7 +84,7 @@ pub(crate) fn learn(
             format!("`{}` switches the server {} if it is {}", first.order, first.to, first.to.opposite());
         notes.push(LearnNote::new(Certainty::Certain, "orders", text).with_evidence([&first.place]));
         notes.push(timing::note(what, &delay));
-        draft.delays.push(format!("{command} = \"{}\"", duration::format(timing::value(&delay))));
+        draft.delays.push((command.to_string(), timing::value(&delay)));
     }
 
     for power in [Power::Off, Power::On] {
@@ -98,9 +98,9 @@ pub(crate) fn learn(
     }
     notes.sort_by_key(|note| note.certainty);
 
-    let spec = draft.spec()?;
+    let spec = draft.description().load()?;
     let proof = check(&spec, transcripts)?;
-    Ok(LearnedDevice { toml: draft.text(true), recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml: draft.description().text(), recorded: None, notes, proof, spec })
 }
 
 /// Sends the recorded commands to a described iLO, and compares the answers.
@@ -137,7 +137,7 @@ struct IloChange {
     place: EvidenceLine,
     to: Power,
     /// The readings up to the first with the new power, each with its time since the order.
-    readings: Vec<(std::time::Duration, EvidenceLine, Power)>,
+    readings: Vec<(Duration, EvidenceLine, Power)>,
 }
 
 /// The description of an iLO, as far as it is known.
@@ -148,7 +148,7 @@ struct IloDraft<'a> {
     /// All that the iLO has sent.
     documents: Vec<u8>,
     hold_toggles: bool,
-    delays: Vec<String>,
+    delays: Vec<(String, Duration)>,
 }
 
 impl<'a> IloDraft<'a> {
@@ -215,49 +215,28 @@ impl<'a> IloDraft<'a> {
         changes
     }
 
-    fn spec(&self) -> Result<Arc<DeviceSpec>, LearnError> {
-        DeviceSpec::parse(Path::new("device.toml"), &self.text(false), Path::new("."))
-            .map_err(LearnError::Broken)
-    }
-
-    fn text(&self, lists_evidence: bool) -> String {
-        let mut text = description::head(self.transcripts);
-        let agent = (!self.is_http()).then_some("fence_ilo");
-        description::device(&mut text, self.transcripts, &self.options, lists_evidence, agent);
+    fn description(&self) -> Description<'a> {
+        let device =
+            description::device(self.transcripts, &self.options, (!self.is_http()).then_some("fence_ilo"));
         let first = self.recordings.iter().flat_map(IloRecording::readings).next();
         let power = first.map_or(Power::On, |reading| reading.power);
-        let plug = quoted(&only_plug::name(self.transcripts));
-        let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = {plug}, power = \"{power}\" }}]");
-        let _ = writeln!(text, "delay = {{ {} }}\n\n[face.ribcl]", self.delays.join(", "));
-        if self.is_http() {
-            text += "http = true\n";
-        }
-        if let Some(product) = self.product() {
-            let _ = writeln!(text, "product = {}", quoted(&product));
-        }
-
-        for (key, tag, name) in [
-            ("version", "RIBCL", "VERSION"),
-            ("processor", FIRMWARE, "MANAGEMENT_PROCESSOR"),
-            ("firmware-date", FIRMWARE, "FIRMWARE_DATE"),
-            ("licence", FIRMWARE, "LICENSE_TYPE"),
-        ] {
-            if let Some(value) = self.attribute(tag, name) {
-                let _ = writeln!(text, "{key} = {}", quoted(&value));
-            }
-        }
-
-        let closes_root = find(&self.documents, "RIBCL").is_some_and(|root| root.text.ends_with("/>"));
-        let informs = find(&self.documents, "INFORM").is_some();
-        let _ = writeln!(
-            text,
-            "closes-root = {closes_root}\ninforms = {informs}\nhold-toggles = {}",
-            self.hold_toggles
-        );
-        for (query, answer) in self.further_queries() {
-            let _ = writeln!(text, "queries.{} = {}", quoted(query), quoted(&answer));
-        }
-        text
+        let plant = table! {
+            "plugs" => description::plugs([(only_plug::name(self.transcripts), power)]),
+            "delay" => in_braces(pairs(self.delays.clone())),
+        };
+        let face = table! {
+            "http" => self.is_http().then_some(true),
+            "product" => self.product(),
+            "version" => self.attribute("RIBCL", "VERSION"),
+            "processor" => self.attribute(FIRMWARE, "MANAGEMENT_PROCESSOR"),
+            "firmware-date" => self.attribute(FIRMWARE, "FIRMWARE_DATE"),
+            "licence" => self.attribute(FIRMWARE, "LICENSE_TYPE"),
+            "closes-root" => find(&self.documents, "RIBCL").is_some_and(|root| root.text.ends_with("/>")),
+            "informs" => find(&self.documents, "INFORM").is_some(),
+            "hold-toggles" => self.hold_toggles,
+            "queries" => dotted(pairs(self.further_queries())),
+        };
+        Description { transcripts: self.transcripts, device, plant, face: ("ribcl", face) }
     }
 
     /// Returns the answers to the other queries. `GET_NAME` is answered by an element `GET_NAME` or `NAME`.

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use fencelab_devices::spec::{DeviceSpec, SandboxSpec};
 use fencelab_transcript::LinkInfo;
 
-use crate::description::list;
+use crate::description::amend;
 use crate::device::{LearnedDevice, NamedTranscript};
+use crate::values::{TableEdits, in_braces, introduced, list, pairs, table};
 
 /// The field of a transcript's `link` that says that the client was given no port.
 pub const FIXED_PORT: &str = "fixed-port";
@@ -23,13 +24,13 @@ pub(crate) fn add(learned: &mut LearnedDevice, transcripts: &[NamedTranscript]) 
     let links = Vec::from_iter(transcripts.iter().map(|named| &named.transcript.header.link));
     let Some(sandbox) = as_recorded(&learned.spec, &links) else { return };
 
-    learned.toml += "\n# The agent chooses the address by itself, so tests give it a network of its own.\n";
-    learned.toml += "[sandbox]\nfixed-port = true\n";
+    let mut table = table! { "fixed-port" => true };
     if !sandbox.hosts.is_empty() {
-        let hosts = list(sandbox.hosts.iter().map(String::as_str));
-        let variables = PROXY_VARIABLES.map(|name| format!("{name} = \"{{proxy}}\"")).join(", ");
-        learned.toml += &format!("hosts = [{hosts}]\nenv = {{ {variables} }}\n");
+        table.set("hosts", list(&sandbox.hosts));
+        table.set("env", in_braces(pairs(PROXY_VARIABLES.map(|name| (name, "{proxy}")))));
     }
+    let comment = "The agent chooses the address by itself, so tests give it a network of its own.";
+    amend(&mut learned.toml, &[], "sandbox", introduced(comment, table));
     Arc::make_mut(&mut learned.spec).sandbox = Some(sandbox);
 }
 

@@ -21,7 +21,7 @@ pub(crate) mod write;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fencelab_wire::snmp::Oid;
+use fencelab_wire::snmp::{Oid, walk};
 
 pub(crate) use self::audit::audit;
 use self::index::PlugName;
@@ -52,13 +52,15 @@ pub(crate) fn learn(
         Err(error @ LearnError::NoStatus { .. }) => find_by_mib(&mut read)?.ok_or(error)?,
         found => found?,
     };
-    let written = write::write(&read, &found, transcripts, options);
-    let spec = proof::spec(&written.bare, &written.entries)?;
+    let description = write::write(&read, &found, transcripts, options);
+    let entries = write::first_values(&read);
+    let spec = proof::spec(&description, &entries)?;
     let mut proof = proof::prove(&spec, &read, &ordinary)?;
     audit::rehearse(&spec, &found, &ordinary, &mut proof);
     let mut notes = std::mem::take(&mut found.notes);
     notes.sort_by_key(|note| note.certainty);
-    Ok(LearnedDevice { toml: written.toml, recorded: Some((RECORDED, written.recorded)), notes, proof, spec })
+    let recorded = Some((RECORDED, walk::to_snmprec(&entries)));
+    Ok(LearnedDevice { toml: description.text(), recorded, notes, proof, spec })
 }
 
 /// Sends the recorded requests to a described device, and compares the answers.

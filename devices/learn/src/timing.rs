@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use toml_edit::Table;
+
 use crate::escape::escape_controls;
 use crate::follow::{DelayBounds, format_seconds};
 use crate::note::{Certainty, LearnNote};
 use crate::story::EvidenceLine;
+use crate::values::{IntoItem, TableEdits};
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
@@ -25,8 +28,19 @@ pub(crate) fn value(delay: &DelayBounds) -> Duration {
     delay.estimate().unwrap_or_else(longest)
 }
 
+/// Adds a time to the key `delay` of `[plant]`.
+pub(crate) fn set_delay(plant: &mut Table, key: &str, time: Duration) {
+    plant["delay"][key] = time.into_item();
+}
+
+/// Adds a measured time to the key `delay` of `[plant]`, with a comment on the measurement.
+pub(crate) fn add_delay(plant: &mut Table, key: &str, what: &str, delay: &DelayBounds) {
+    set_delay(plant, key, value(delay));
+    plant.explain("delay", &format!("{}.", sentence(what, delay).1));
+}
+
 /// Returns a sentence about the delay, and its certainty.
-pub(crate) fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
+fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
     match (&delay.after, &delay.within) {
         (None, None) => (
             Certainty::Unknown,

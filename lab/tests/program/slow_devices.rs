@@ -48,7 +48,7 @@ fn with_draft(recording: &str) -> Fixture {
 fn a_draft_has_the_recorded_times() {
     let draft = with_draft(&recording(1.5, &["On", "Off"])).read("my/bmc/device.toml");
 
-    assert!(draft.contains(r#"status = "1500ms""#) && draft.contains(r#"delay.off = "3s""#), "{draft}");
+    assert!(draft.contains(r#"status = "1500ms""#) && draft.contains(r#"delay = { off = "3s""#), "{draft}");
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn invented_times_are_not_learnt() {
 
     let draft = with_draft(&invented).read("my/bmc/device.toml");
 
-    assert!(!draft.contains("answer =") && draft.contains(r#"delay.off = "1ms""#), "{draft}");
+    assert!(!draft.contains("answer =") && draft.contains(r#"delay = { off = "1ms""#), "{draft}");
 }
 
 #[test]

@@ -2,12 +2,6 @@
 
 use std::fmt::Write as _;
 
-/// Returns the texts as strings of TOML, separated by commas.
-#[must_use]
-pub fn list<'a>(texts: impl IntoIterator<Item = &'a str>) -> String {
-    texts.into_iter().map(quoted).collect::<Vec<_>>().join(", ")
-}
-
 /// Returns the text as a basic string of TOML.
 #[must_use]
 pub fn quoted(text: &str) -> String {
@@ -16,6 +10,8 @@ pub fn quoted(text: &str) -> String {
         match c {
             '"' => quoted.push_str("\\\""),
             '\\' => quoted.push_str("\\\\"),
+            '\n' => quoted.push_str("\\n"),
+            '\r' => quoted.push_str("\\r"),
             c if c.is_control() => {
                 let _ = write!(quoted, "\\u{:04X}", u32::from(c));
             }

@@ -1,15 +1,16 @@
-//! Writes the tables `[plant]` and `[face.command]` of a draft.
+//! Writes a learnt program as a `device.toml`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencelab_devices::{Power, PowerCommand, duration};
+use fencelab_devices::{Power, PowerCommand};
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::command::{CommandAnswer, is_password_variable};
+use toml_edit::Table;
 
 use super::find::{CallFindings, CallKey, CallList, CallStep, PLUG_MARK};
-use crate::description::{quoted, toml_pattern};
-use crate::device::{LearnOptions, StateWords};
+use crate::description::{self, Description};
+use crate::device::{LearnOptions, NamedTranscript, StateWords};
 use crate::dialogue::listing::StateCell;
 use crate::error::LearnError;
 use crate::escape::literal;
@@ -18,6 +19,7 @@ use crate::http::for_plug;
 use crate::note::{Certainty, LearnNote};
 use crate::places;
 use crate::timing;
+use crate::values::{TableEdits, in_braces, number_or_template, pairs, pattern, rows, table};
 
 /// A program that ends sooner has only started, and has not waited for its device.
 const SHORTEST_DELAY: Duration = Duration::from_millis(250);
@@ -37,49 +39,40 @@ impl<'a> ProgramLogins<'a> {
         Self(programs)
     }
 
-    /// Returns the key `programs`.
-    pub(super) fn key(&self) -> String {
-        let mut text = "programs = [\n".to_owned();
-        for (name, login) in &self.0 {
-            let login: String =
-                login.iter().map(|(key, source)| format!(", {key} = {}", quoted(source))).collect();
-            text += &format!("    {{ name = {}{login} }},\n", quoted(name));
-        }
-        text + "]\n"
+    /// Returns the entries of the key `programs`.
+    fn tables(&self) -> impl Iterator<Item = Table> {
+        self.0.iter().map(|(name, login)| {
+            pairs(
+                [("name", *name)]
+                    .into_iter()
+                    .chain(login.iter().map(|(key, source)| (*key, source.as_str()))),
+            )
+        })
     }
 
     /// Returns the keys that say which calls an entry answers.
-    pub(super) fn call_keys(&self, key: &CallKey, step: &CallStep) -> String {
-        let mut text = format!("match = {}\n", toml_pattern(&key.pattern));
-        if !key.input.is_empty() {
-            let input =
-                key.input.strip_suffix('\n').unwrap_or(&key.input).split(PLACEHOLDER).map(regex::escape);
-            text += &format!("input = {}\n", toml_pattern(&input.collect::<Vec<_>>().join(".+")));
-        }
-
+    fn call_keys(&self, key: &CallKey, step: &CallStep) -> Table {
+        let input = key.input.strip_suffix('\n').unwrap_or(&key.input).split(PLACEHOLDER).map(regex::escape);
         let needs_login = self.0.get(step.recorded.call.program.as_str()).is_some_and(|it| !it.is_empty());
-        if needs_login && login(step).is_empty() {
-            text += "open = true\n";
+        table! {
+            "match" => pattern(&key.pattern),
+            "input" => (!key.input.is_empty()).then(|| pattern(&Vec::from_iter(input).join(".+"))),
+            "open" => (needs_login && login(step).is_empty()).then_some(true),
         }
-        text
     }
 }
 
-/// Returns the two tables.
-pub(super) fn tables(
+pub(super) fn write<'a>(
     found: &CallFindings,
+    transcripts: &'a [NamedTranscript],
     options: &LearnOptions,
     notes: &mut Vec<LearnNote>,
-) -> Result<String, LearnError> {
-    let mut text = "\n[plant]\nplugs = [\n".to_owned();
-    for (plug, power) in plugs(found, &options.plugs, notes)? {
-        text += &format!("    {{ name = {}, power = \"{power}\" }},\n", quoted(&plug));
-    }
-    text += "]\n";
+) -> Result<Description<'a>, LearnError> {
+    let mut plant = table! { "plugs" => description::plugs(plugs(found, &options.plugs, notes)?) };
     for (power, order) in [(Power::Off, PowerCommand::Off), (Power::On, PowerCommand::On)] {
         if found.orders.values().any(|(known, _)| *known == order) {
             let delay = delay(found, order, power);
-            text += &format!("delay.{power} = \"{}\"\n", duration::format(timing::value(&delay)));
+            timing::add_delay(&mut plant, &power.to_string(), timing::switching(power), &delay);
             notes.push(timing::note(timing::switching(power), &delay));
         } else {
             let words =
@@ -90,10 +83,11 @@ pub(super) fn tables(
 
     let programs = ProgramLogins::new(steps(found));
     let state_words = options.state_words.as_ref();
-    let [on, off] = state_words.map_or(["on", "off"], |words| [&words.on, &words.off]).map(quoted);
-    let turning: String =
-        transitional(found).map(|(power, _)| format!(", turning-{power} = \"turning-{power}\"")).collect();
-    text += &format!("\n[face.command]\n{}words = {{ on = {on}, off = {off}{turning} }}\n", programs.key());
+    let [on, off] = state_words.map_or(["on", "off"], |words| [&words.on, &words.off]);
+    let mut words = table! { "on" => on, "off" => off };
+    for turning in transitional(found).map(|(power, _)| format!("turning-{power}")) {
+        words.set(&turning, &turning);
+    }
 
     let mut calls: BTreeMap<&CallKey, Vec<&CallStep>> = BTreeMap::new();
     for step in steps(found) {
@@ -102,16 +96,16 @@ pub(super) fn tables(
     let mut calls = Vec::from_iter(calls);
     // A pattern for any plug would also match a call that has another word in its place.
     calls.sort_by_key(|(key, _)| (key.names_plug(), key.input.is_empty()));
-    for (key, steps) in calls {
-        text += &call(found, key, &steps, &programs, state_words, notes);
-    }
+    let calls = calls.iter().map(|(key, steps)| call(found, key, steps, &programs, state_words, notes));
+    let face = table! { "programs" => rows(programs.tables()), "words" => in_braces(words), "call" => Vec::from_iter(calls) };
     notes.push(LearnNote::new(
         Certainty::Unknown,
         "errors",
         "the draft's error messages and their exit codes are made up, so \
          they differ from those of the real program",
     ));
-    Ok(text)
+    let device = description::device(transcripts, options, None);
+    Ok(Description { transcripts, device, plant, face: ("command", face) })
 }
 
 fn steps(found: &CallFindings) -> impl Iterator<Item = &CallStep> {
@@ -234,7 +228,7 @@ fn call(
     programs: &ProgramLogins<'_>,
     state_words: Option<&StateWords>,
     notes: &mut Vec<LearnNote>,
-) -> String {
+) -> Table {
     // An answer that has the name of its plug marked holds for the other plugs, too.
     let sample = |power| {
         steps
@@ -245,11 +239,11 @@ fn call(
     let states = sample(Some(Power::On)).zip(sample(Some(Power::Off)));
     let typical_step = states.map(|(on, _)| on).or(sample(None)).unwrap_or(&steps[0]);
     let call = &typical_step.recorded.call;
-    let mut text = format!("\n[[face.command.call]]\n{}", programs.call_keys(key, typical_step));
+    let mut table = programs.call_keys(key, typical_step);
 
     // Say whether the call is an order or a status.
     if let Some((order, rivals)) = found.orders.get(key) {
-        text += &format!("orders = \"{order}\"\n");
+        table.set("orders", *order);
         let doubt = if rivals.is_empty() {
             ""
         } else {
@@ -289,20 +283,18 @@ fn call(
         _ => None,
     };
     let marked = state_words.and_then(|words| mark_state(&on.answer, &off.answer, words));
-    text +=
-        &answer_keys(marked.as_ref().map_or([&on.answer, &off.answer], |it| it.each_ref()), &turning, list);
+    let answers = marked.as_ref().map_or([&on.answer, &off.answer], |it| it.each_ref());
+    table.extend(answer_keys(answers, &turning, list));
     let run_time = steps
         .iter()
         .filter_map(|step| {
             step.recorded.answer.as_ref().map(|(ended, _)| ended.saturating_sub(step.recorded.at))
         })
         .min();
-    if let Some(run_time) = run_time
-        && run_time >= SHORTEST_DELAY
-    {
-        text += &format!("delay = \"{}ms\"\n", run_time.as_millis());
-    }
-    text + &format!("source = {}\n", quoted(&typical_step.place.to_string()))
+    let run_time = run_time.filter(|time| *time >= SHORTEST_DELAY);
+    table.set("delay", run_time.map(|time| format!("{}ms", time.as_millis())));
+    table.set("source", &typical_step.place);
+    table
 }
 
 /// Returns the answers for on and off with [`STATE_MARK`] at the place where they differ by these words.
@@ -331,7 +323,7 @@ fn answer_keys(
     [on, off]: [&CommandAnswer; 2],
     turning: &[(Power, &CallStep)],
     list: Option<String>,
-) -> String {
+) -> Table {
     let choose = |part: fn(&CommandAnswer) -> String, neither: &str| {
         let with_state =
             |text: &str| Vec::from_iter(text.split(STATE_MARK).map(literal)).join("{{ plug.shows }}");
@@ -350,22 +342,20 @@ fn answer_keys(
         if cases.iter().all(|(_, text)| text == first_text) {
             return template(on);
         }
-        let cases: Vec<String> =
-            cases.iter().map(|(case, text)| format!("if plug.{case} +%}}{text}")).collect();
-        // Each case begins with `if`, which the separator turns into `elif`.
-        format!("{{% {}{{%+ else %}}{neither}{{% endif %}}", cases.join("{%+ el"))
+        let mut choice = String::new();
+        for (index, (case, text)) in cases.iter().enumerate() {
+            let start = if index == 0 { "{% if" } else { "{%+ elif" };
+            choice += &format!("{start} plug.{case} +%}}{text}");
+        }
+        format!("{choice}{{%+ else %}}{neither}{{% endif %}}")
     };
     let say = list.unwrap_or_else(|| choose(|answer| answer.stdout.clone(), ""));
-    let texts = [("say", say), ("stderr", choose(|answer| answer.stderr.clone(), ""))];
-    let keys: String = texts
-        .iter()
-        .filter(|(_, text)| !text.is_empty())
-        .map(|(key, text)| format!("{key} = {}\n", quoted_lines(text)))
-        .collect();
-    match choose(|answer| answer.exit.to_string(), "255") {
-        exit if exit == "0" => keys,
-        exit if exit.starts_with('{') => format!("{keys}exit = {}\n", quoted(&exit)),
-        exit => format!("{keys}exit = {exit}\n"),
+    let stderr = choose(|answer| answer.stderr.clone(), "");
+    let exit = choose(|answer| answer.exit.to_string(), "255");
+    table! {
+        "say" => (!say.is_empty()).then_some(say),
+        "stderr" => (!stderr.is_empty()).then_some(stderr),
+        "exit" => (exit != "0").then(|| number_or_template(&exit)),
     }
 }
 
@@ -379,10 +369,4 @@ fn list_template(text: &str, cells: &[StateCell], [on, off]: &[String; 2]) -> St
         copied_to = cell.range.end;
     }
     template + &literal(&text[copied_to..])
-}
-
-/// Writes a text as TOML, with the short escape for its line feeds.
-fn quoted_lines(text: &str) -> String {
-    let lines: Vec<String> = text.split('\n').map(quoted).collect();
-    format!("\"{}\"", lines.iter().map(|line| &line[1..line.len() - 1]).collect::<Vec<_>>().join("\\n"))
 }

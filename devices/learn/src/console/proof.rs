@@ -1,6 +1,5 @@
 //! Checks a console against the recordings by typing every recorded line again, in virtual time.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,17 +12,11 @@ use crate::device::EvidenceCheck;
 use crate::dialogue::words;
 use crate::difference::AnswerDifference;
 use crate::difference::changes;
-use crate::error::LearnError;
 use crate::rehearsal;
 use crate::story::EvidenceLine;
 use fencelab_devices::ConsoleFace;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
-
-/// Loads the draft as a device.
-pub(super) fn spec(toml: &str) -> Result<Arc<DeviceSpec>, LearnError> {
-    DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)
-}
 
 /// Types the recorded lines, and compares the answers. Each recording starts with its known powers.
 pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &ConsoleEvidence, starts: &[KnownPowers]) -> EvidenceCheck {

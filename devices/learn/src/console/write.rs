@@ -2,41 +2,34 @@
 
 use std::fmt::Write as _;
 
+use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_transcript::redact::PLACEHOLDER;
+use toml_edit::{Table, Value};
 
 use crate::console::model::{
     BootState, ConsoleModel, LearnedCommand, LearnedLogin, LearnedMode, PLUG, PlugTable,
 };
 use crate::console::read::{ConsoleEvidence, ParsedSession, clearest_login};
 use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadding};
-use crate::description;
-use crate::description::{list, quoted};
+use crate::description::{self, Description};
 use crate::device::{LearnOptions, NamedTranscript};
-use crate::escape::{escape_controls, literal};
+use crate::escape::literal;
 use crate::http::for_plug;
 use crate::timing;
-use fencelab_devices::Power;
-use fencelab_devices::duration;
+use crate::values::{self, TableEdits, block, braces, dotted, false_because, introduced, list, pairs, table};
 
-/// Returns the text of the draft. With `lists_evidence`, it names the transcripts as evidence.
-pub(super) fn write(
+pub(super) fn write<'a>(
     read: &ConsoleEvidence,
     found: &ConsoleModel,
-    transcripts: &[NamedTranscript],
+    transcripts: &'a [NamedTranscript],
     options: &LearnOptions,
-    lists_evidence: bool,
-) -> String {
-    let writer = ConsoleWriter { found };
-    let mut text = description::head(transcripts);
-    description::device(&mut text, transcripts, options, lists_evidence, None);
-    text.push_str("\n[plant]\n");
-    writer.plant(&mut text);
-    writer.face(&mut text, read);
-    for (index, mode) in found.modes.iter().enumerate() {
-        writer.mode(&mut text, index, mode);
+) -> Description<'a> {
+    let mut plant = table! { "plugs" => description::plugs(found.plugs.clone()) };
+    for (power, delay) in [(Power::Off, &found.off), (Power::On, &found.on)] {
+        timing::add_delay(&mut plant, &power.to_string(), timing::switching(power), delay);
     }
-    writer.boot_state(&mut text);
-    text
+    let device = description::device(transcripts, options, None);
+    Description { transcripts, device, plant, face: ("console", ConsoleWriter { found }.face(read)) }
 }
 
 /// The writer of a console's draft.
@@ -45,107 +38,87 @@ struct ConsoleWriter<'a> {
 }
 
 impl ConsoleWriter<'_> {
-    fn plant(&self, text: &mut String) {
-        text.push_str("plugs = [\n");
-        for (plug, power) in &self.found.plugs {
-            let _ = writeln!(text, "    {{ name = {}, power = \"{power}\" }},", quoted(plug));
+    fn face(&self, read: &ConsoleEvidence) -> Table {
+        let ConsoleModel { words: (on, off), turning: [turning_off, turning_on], login, .. } = self.found;
+        let greeting = login.as_ref().map(|login| &login.greeting).filter(|greeting| !greeting.is_empty());
+        let mut face = table! {
+            "over" => list(read.carriers.iter().map(|carrier| carrier.name())),
+            "negotiates" => read.is_raw.then_some(false),
+            "port" => dotted(pairs(read.fixed_ports.clone())),
+            "eol" => (read.manner.eol != "\r\n").then_some(read.manner.eol),
+            "line" => read.line.map(|line| line.to_string()),
+            "echo" => read.manner.echo,
+            "words" => braces! {
+                "on" => on, "off" => off, "turning-off" => turning_off.as_ref(), "turning-on" => turning_on.as_ref()
+            },
+            "greeting" => greeting.map(|greeting| literal(greeting)),
+            "welcome" => self.answer(&self.found.welcome, "plug"),
+            "login" => login.as_ref().map(|login| login_table(login, read)),
+            "plug" => self.plug_columns(),
+            "mode" => Vec::from_iter((0..self.found.modes.len()).map(|index| self.mode(index))),
+        };
+        if let Some(boot) = &self.found.boot {
+            self.add_boot_state(&mut face, boot);
         }
-        text.push_str("]\n");
-        let mut parts = Vec::new();
-        for (power, delay) in [(Power::Off, &self.found.off), (Power::On, &self.found.on)] {
-            let (_, sentence) = timing::sentence(timing::switching(power), delay);
-            let _ = writeln!(text, "# {}.", escape_controls(&sentence));
-            parts.push(format!("{power} = \"{}\"", duration::format(timing::value(delay))));
-        }
-        let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
+        face
     }
 
-    fn face(&self, text: &mut String, read: &ConsoleEvidence) {
-        let found = self.found;
-        text.push_str("\n[face.console]\n");
-        text.push_str(&line_keys(read));
-        let (on, off) = &found.words;
-        let mut words = format!("on = {}, off = {}", quoted(on), quoted(off));
-        for (key, word) in ["turning-off", "turning-on"].into_iter().zip(&found.turning) {
-            if let Some(word) = word {
-                let _ = write!(words, ", {key} = {}", quoted(word));
-            }
-        }
-        let _ = writeln!(text, "words = {{ {words} }}");
-        text.push_str(&greeting_key(found.login.as_ref()));
-        let welcome = self.answer_template(&found.welcome, "plug");
-        if !welcome.is_empty() {
-            let _ = writeln!(text, "welcome = {}", block(&welcome));
-        }
-        text.push_str(&login_table(found.login.as_ref(), read));
-        self.plug_columns(text);
-    }
-
-    /// Writes the table `[face.console.plug]`, with the fixed texts of each plug's row in each list.
-    fn plug_columns(&self, text: &mut String) {
-        let mut columns = vec![("handle", &self.found.ids)];
+    /// Returns the table `[face.console.plug]`, with the fixed texts of each plug's row in each list.
+    fn plug_columns(&self) -> Option<Table> {
+        let mut by_plug = vec![("handle", &self.found.ids)];
         let commands = self.found.modes.iter().flat_map(|mode| &mode.commands);
         if commands.flat_map(|command| &command.say).any(has_roster_row) {
-            columns.push(("row", &self.found.rows));
+            by_plug.push(("row", &self.found.rows));
         }
-        columns.retain(|(_, texts)| !texts.is_empty());
 
-        if !self.found.tables.is_empty() || !columns.is_empty() {
-            text.push_str(
-                "\n# The text before and after the power state in each \
-                 row of a list.\n[face.console.plug]\n",
-            );
-            for (name, texts) in columns {
-                let texts =
-                    self.found.plugs.iter().map(|(plug, _)| texts.get(plug).map_or("", String::as_str));
-                let _ = writeln!(text, "{name} = [{}]", list(texts));
-            }
-            for (index, table) in self.found.tables.iter().enumerate() {
-                let when_off = table.behind_off.iter().map(|texts| ("behind_off", texts));
-                for (name, texts) in
-                    [("before", &table.before), ("behind", &table.behind)].into_iter().chain(when_off)
-                {
-                    let texts = list(texts.iter().map(|text| text.trim_end_matches('\n')));
-                    let _ = writeln!(text, "{name}{} = [{texts}]", index + 1);
-                }
+        let mut columns = Table::new();
+        for (name, texts) in by_plug.into_iter().filter(|(_, texts)| !texts.is_empty()) {
+            let texts = self.found.plugs.iter().map(|(plug, _)| texts.get(plug).map_or("", String::as_str));
+            columns.set(name, list(texts));
+        }
+        for (number, table) in (1..).zip(&self.found.tables) {
+            let when_off = table.behind_off.iter().map(|texts| ("behind_off", texts));
+            for (name, texts) in
+                [("before", &table.before), ("behind", &table.behind)].into_iter().chain(when_off)
+            {
+                columns.set(
+                    &format!("{name}{number}"),
+                    list(texts.iter().map(|text| text.trim_end_matches('\n'))),
+                );
             }
         }
+        let comment = "The text before and after the power state in each row of a list.";
+        (!columns.is_empty()).then(|| introduced(comment, columns))
     }
 
-    fn boot_state(&self, text: &mut String) {
-        let Some(BootState { word, until, place }) = &self.found.boot else { return };
-        let source = quoted(&place.to_string());
+    fn add_boot_state(&self, face: &mut Table, BootState { word, until, place }: &BootState) {
         let (on, off) = &self.found.words;
-        for (name, means, shows) in
-            [("power-on", "on", on), ("power-off", "off", off), ("booting", "on", word)]
-        {
-            let _ = writeln!(
-                text,
-                "\n[[face.console.state]]\nname = \"{name}\"\nmeans = \"{means}\"\nseen = [{{ shows = {} }}]\nsource = {source}",
-                quoted(shows)
-            );
-        }
-        let _ = writeln!(
-            text,
-            "\n[[face.console.rule]]\non = {{ after = \"on-command\", for = \"{}\", while-power = \"on\" }}\n\
-             answer = {{ state = \"booting\" }}\nsource = {source}",
-            duration::format(*until)
-        );
+        let states = [("power-on", "on", on), ("power-off", "off", off), ("booting", "on", word)]
+            .map(|(name, means, shows)| description::state(name, means, table! { "shows" => shows }, place));
+        face.set("state", Vec::from(states));
+        let rule = table! {
+            "on" => braces! { "after" => "on-command", "for" => *until, "while-power" => "on" },
+            "answer" => braces! { "state" => "booting" },
+            "source" => place,
+        };
+        face.set("rule", vec![rule]);
     }
 
-    fn mode(&self, text: &mut String, index: usize, mode: &LearnedMode) {
-        let prompt: String = mode.prompt.iter().map(|piece| self.piece(piece, "plug")).collect();
-        let _ = writeln!(text, "\n[[face.console.mode]]\nname = {}", quoted(&name(index)));
-        let _ = writeln!(text, "prompt = {}", quoted(&prompt));
-        if mode.takes_keys {
-            text.push_str("input = \"key\"\n");
-        } else if mode.commands.iter().any(|command| command.pattern.is_empty()) {
-            text.push_str("empty = \"command\"\n");
-        }
+    fn mode(&self, index: usize) -> Table {
+        let mode = &self.found.modes[index];
+        let mut commands = Vec::new();
         for command in &mode.commands {
-            for pattern in self.patterns(command) {
-                self.command(text, index, command, &pattern);
-            }
+            commands
+                .extend(self.patterns(command).iter().map(|pattern| self.command(index, command, pattern)));
+        }
+        let takes_empty_line =
+            !mode.takes_keys && mode.commands.iter().any(|command| command.pattern.is_empty());
+        table! {
+            "name" => name(index),
+            "prompt" => self.line(&mode.prompt, "plug"),
+            "input" => mode.takes_keys.then_some("key"),
+            "empty" => takes_empty_line.then_some("command"),
+            "command" => commands,
         }
     }
 
@@ -169,62 +142,40 @@ impl ConsoleWriter<'_> {
         reached.contains(&mode)
     }
 
-    fn command(&self, text: &mut String, mode: usize, command: &LearnedCommand, pattern: &str) {
-        text.push_str("\n[[face.console.mode.command]]\n");
+    fn command(&self, mode: usize, command: &LearnedCommand, pattern: &str) -> Table {
         let is_enter = command.pattern.is_empty() && self.found.modes[mode].takes_keys;
-        match key(if is_enter { "\r" } else { &command.pattern }) {
-            Some(key) => {
-                let _ = writeln!(text, "key = {}", quoted(&key));
-            }
-            None => {
-                let _ = writeln!(text, "match = {}", quoted(pattern));
-            }
-        }
+        let key = key(if is_enter { "\r" } else { &command.pattern });
         // A client may type a line before it has chosen a plug, even if the recorded one never did.
         let has_plug = command.pattern.contains(PLUG) || self.found.plugs.len() == 1 || !self.is_open(mode);
-        let say = self.answer_template(&command.say, if has_plug { "plug" } else { "(plug or {})" });
-        if !say.is_empty() {
-            let _ = writeln!(text, "say = {}", block(&say));
+        table! {
+            "match" => key.is_none().then(|| values::pattern(pattern)),
+            "key" => key,
+            "say" => self.answer(&command.say, if has_plug { "plug" } else { "(plug or {})" }),
+            "answers-after" => command.answers_after.then_some(true),
+            "absent" => command.absent.as_ref().map(|text| block(&literal(text).replace(PLUG, "{{ asked }}"))),
+            "orders" => command.orders.map(|orders| orders.name()),
+            "harmless" => self.harmless(command),
+            "go" => command.go.map(name),
+            "ends" => command.ends.then_some(true),
+            "source" => &command.place,
         }
-        if command.answers_after {
-            text.push_str("answers-after = true\n");
-        }
-        if let Some(absent) = &command.absent {
-            let _ = writeln!(text, "absent = {}", block(&literal(absent).replace(PLUG, "{{ asked }}")));
-        }
-        if let Some(orders) = command.orders {
-            let _ = writeln!(text, "orders = \"{}\"", orders.name());
-        }
-        // A mode is a confirmation if it has only one order, which names no plug and leaves the mode, as
-        // `yes` does.
-        let is_confirmation = |mode: &LearnedMode| {
-            let mut orders = mode.commands.iter().filter(|command| command.orders.is_some());
-            let is_answer = |order: &LearnedCommand| order.go.is_some() && !order.pattern.contains(PLUG);
-            orders.next().is_some_and(is_answer) && orders.next().is_none()
-        };
+    }
+
+    fn harmless(&self, command: &LearnedCommand) -> Option<Value> {
         // A line that leads to a confirmation counts as its order.
         let leads_to_confirmation =
             command.go.and_then(|go| self.found.modes.get(go)).is_some_and(is_confirmation);
         if command.is_suspect {
-            text.push_str(
-                "harmless = false  # This command may switch a plug. If it \
-                 does, write `orders` in place of this line.\n",
-            );
-        } else if command.orders.is_none() && !command.ends && !leads_to_confirmation {
-            text.push_str(if command.is_read_only {
-                "harmless = true\n"
-            } else {
-                "harmless = false  # No status query used this command. \
-                 Write true if it never changes power.\n"
-            });
+            Some(false_because(
+                "This command may switch a plug. If it does, write `orders` in place of this line.",
+            ))
+        } else if command.orders.is_some() || command.ends || leads_to_confirmation {
+            None
+        } else if command.is_read_only {
+            Some(true.into())
+        } else {
+            Some(false_because("No status query used this command. Write true if it never changes power."))
         }
-        if let Some(go) = command.go {
-            let _ = writeln!(text, "go = {}", quoted(&name(go)));
-        }
-        if command.ends {
-            text.push_str("ends = true\n");
-        }
-        let _ = writeln!(text, "source = {}", quoted(&command.place.to_string()));
     }
 
     /// Returns the regular expressions for a typed line. One expression cannot say that two places are equal, so a line with the
@@ -257,6 +208,12 @@ impl ConsoleWriter<'_> {
     /// Returns the name or the id by which a command chooses a plug.
     fn word_for<'s>(&'s self, command: &LearnedCommand, plug: &'s str) -> &'s str {
         self.found.ids.get(plug).filter(|_| command.has_id).map_or(plug, String::as_str)
+    }
+
+    /// Returns the template of an answer as a value, unless it is empty.
+    fn answer(&self, parts: &[AnswerPart], plug: &str) -> Option<Value> {
+        let template = self.answer_template(parts, plug);
+        (!template.is_empty()).then(|| block(&template))
     }
 
     /// Returns the template of an answer. `plug` is the expression by which the template refers to the chosen
@@ -351,63 +308,31 @@ impl ConsoleWriter<'_> {
     }
 }
 
-/// Returns the keys of `[face.console]` that say how clients reach it, and how it ends and echoes lines.
-pub(super) fn line_keys(read: &ConsoleEvidence) -> String {
-    let mut text = format!("over = [{}]\n", list(read.carriers.iter().map(|carrier| carrier.name())));
-    if read.is_raw {
-        text.push_str("negotiates = false\n");
-    }
-    for (carrier, port) in &read.fixed_ports {
-        let _ = writeln!(text, "port.{carrier} = {port}");
-    }
-    if read.manner.eol != "\r\n" {
-        let _ = writeln!(text, "eol = {}", quoted(read.manner.eol));
-    }
-    if let Some(line) = read.line {
-        let _ = writeln!(text, "line = \"{line}\"");
-    }
-    let _ = writeln!(text, "echo = {}", read.manner.echo);
-    text
+/// Returns whether a mode has only one order, which names no plug and leaves the mode, as `yes` does.
+fn is_confirmation(mode: &LearnedMode) -> bool {
+    let mut orders = mode.commands.iter().filter(|command| command.orders.is_some());
+    orders.next().is_some_and(|order| order.go.is_some() && !order.pattern.contains(PLUG))
+        && orders.next().is_none()
 }
 
-/// Returns the key `greeting`, if the console says anything before its login.
-pub(super) fn greeting_key(login: Option<&LearnedLogin>) -> String {
-    let greeting = login.map(|login| &login.greeting).filter(|greeting| !greeting.is_empty());
-    greeting.map(|greeting| format!("greeting = {}\n", quoted(&literal(greeting)))).unwrap_or_default()
-}
-
-/// Returns the table `[face.console.login]`, if the console has a login.
-pub(super) fn login_table(login: Option<&LearnedLogin>, read: &ConsoleEvidence) -> String {
-    let Some(login) = login else { return String::new() };
-    let mut text = "\n[face.console.login]\n".to_owned();
-    if let Some(user) = &login.user {
-        let _ = writeln!(text, "user = {}", quoted(&literal(user)));
-    }
-    let _ = writeln!(text, "password = {}", quoted(&literal(&login.password)));
-    if !login.mask.is_empty() {
-        let _ = writeln!(text, "mask = {}", quoted(&login.mask));
-    }
-    if let Some((refusal, hangs_up)) = &read.refusals.login {
-        let _ = writeln!(text, "refused = {}", quoted(&literal(refusal)));
-        if *hangs_up {
-            text.push_str("tries = 1\n");
-        }
-    }
-    if read.visits.iter().any(ParsedSession::takes_empty_user) {
-        text.push_str("takes-empty-user = true\n");
-    }
-    if clearest_login(&read.visits).is_some_and(|visit| visit.waits_for_enter) {
-        text.push_str("waits-for-enter = true\n");
-    }
-
+/// Returns the table `[face.console.login]`.
+fn login_table(login: &LearnedLogin, read: &ConsoleEvidence) -> Table {
+    let refusal = read.refusals.login.as_ref();
     // The lab's own user may log in, as well as the recorded ones.
     let names = login.names.iter().map(String::as_str).filter(|name| *name != "lab");
-    let _ = writeln!(text, "users = [{}]", list(std::iter::once("lab").chain(names)));
-    let is_ssh = |carrier| carrier == fencelab_devices::ConsoleCarrier::Ssh;
-    if read.visits.iter().any(|visit| is_ssh(visit.carrier) && !visit.login.is_empty()) {
-        text.push_str("asks-over-ssh = true\n");
+    let asks_over_ssh =
+        read.visits.iter().any(|visit| visit.carrier == ConsoleCarrier::Ssh && !visit.login.is_empty());
+    table! {
+        "user" => login.user.as_deref().map(literal),
+        "password" => literal(&login.password),
+        "mask" => (!login.mask.is_empty()).then_some(&login.mask),
+        "refused" => refusal.map(|(text, _)| literal(text)),
+        "tries" => refusal.is_some_and(|(_, hangs_up)| *hangs_up).then_some(1_u8),
+        "takes-empty-user" => read.visits.iter().any(ParsedSession::takes_empty_user).then_some(true),
+        "waits-for-enter" => clearest_login(&read.visits).is_some_and(|it| it.waits_for_enter).then_some(true),
+        "users" => list(std::iter::once("lab").chain(names)),
+        "asks-over-ssh" => asks_over_ssh.then_some(true),
     }
-    text
 }
 
 fn has_roster_row(part: &AnswerPart) -> bool {
@@ -451,29 +376,4 @@ pub(super) fn key(pattern: &str) -> Option<String> {
     }
     // In caret notation, the letter differs from its control character in bit 6.
     u8::try_from(c).ok().map(|byte| format!("^{}", char::from(byte ^ 0x40)))
-}
-
-/// Formats a text of several lines as a readable TOML string.
-fn block(text: &str) -> String {
-    let plain = |c: char| c == '\n' || !c.is_control();
-    if text.matches('\n').count() < 2 || !text.chars().all(plain) {
-        return quoted(text);
-    }
-    // TOML allows up to two quotes in a row, also just before the closing ones.
-    let text = text.replace('\\', "\\\\").replace("\"\"\"", "\"\"\\\"");
-    format!("\"\"\"\n{text}\"\"\"")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_block_keeps_the_quotes_at_its_end() {
-        for count in 0..7 {
-            let text = format!("one\ntwo\\\n{}", "\"".repeat(count));
-            let table: toml::Table = format!("text = {}", block(&text)).parse().unwrap();
-            assert_eq!(table["text"].as_str(), Some(text.as_str()));
-        }
-    }
 }

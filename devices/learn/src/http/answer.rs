@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use toml_edit::Table;
+
 use super::document::last_name;
 use super::model::{self, HttpModel};
 use super::plugs::{HttpFindings, HttpStep};
 use super::rows::RowState;
 use super::{further_states, page_parts};
-use crate::description::quoted;
 use crate::dialogue::signs::{ABSENT, PowerSign};
 use crate::dialogue::words::{self, AnswerWord};
 use crate::escape::literal;
 use crate::timing;
+use crate::values::{braces, table};
 use fencelab_devices::Power;
 
 /// The words after which a small number is that of a plug. Elsewhere it may be a code.
@@ -30,7 +32,7 @@ pub(super) struct AnswerWriter<'f, 'a> {
 /// The answer to one kind of request.
 #[derive(PartialEq)]
 pub(super) struct AnswerTemplate {
-    /// A number or a template, as TOML.
+    /// A number or a template.
     pub(super) status: String,
     pub(super) say: String,
 }
@@ -106,22 +108,17 @@ impl AnswerWriter<'_, '_> {
         let [on_status, off_status] = [on, off].map(|sample| sample.exchange.response.status.to_string());
         let [on, off] = [on, off].map(|sample| self.sample_template(sample, fields, &[]));
         AnswerTemplate {
-            status: if on_status == off_status {
-                on_status
-            } else {
-                quoted(&choice(&on_status, &off_status))
-            },
+            status: if on_status == off_status { on_status } else { choice(&on_status, &off_status) },
             say: if on == off { on } else { choice(&on, &off) },
         }
     }
 
-    /// Returns the line for an order whose answer already shows the new power.
-    pub(super) fn result_key(&self, step: &HttpStep<'_>) -> String {
+    /// Returns the key for an order whose answer already shows the new power.
+    pub(super) fn result_key(&self, step: &HttpStep<'_>) -> Table {
         if let Some(power) = self.promised_power(step) {
-            return format!("status-means = {{ {} = \"{power}\" }}\n", step.exchange.response.status);
+            return table! { "status-means" => braces! { step.exchange.response.status.to_string() => power } };
         }
-        let result = further_states::shown_result(self.found, self.model, step);
-        result.map(|_| "answers-after = true\n".to_owned()).unwrap_or_default()
+        table! { "answers-after" => further_states::shown_result(self.found, self.model, step).map(|_| true) }
     }
 
     /// Returns the power that the answer to an order shows before the plug has it.

@@ -5,13 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use toml_edit::{Table, Value};
+
 use super::masks::{self, MaskedValue, TOKEN_DIGITS};
 use super::plugs::{HttpFindings, HttpStep};
 use super::refusals::Refusals;
 use super::rule::{has_password, recorded_user};
-use crate::description::{quoted, toml_pattern};
 use crate::escape::escape_controls;
 use crate::note::{Certainty, LearnNote};
+use crate::values::{braces, list, pattern, table};
 use fencelab_devices::wording::{self, WordKind};
 
 /// The part of a request in the login. If its recordings differ in that, the first variant holds.
@@ -40,7 +42,7 @@ pub(super) struct LearntLogin {
     key: Option<MaskedValue>,
     has_basic: bool,
     /// The value of the key `digest`.
-    digest: Option<String>,
+    digest: Option<Value>,
     user: Option<String>,
     /// Whether each power command needs a login that the draft checks.
     is_checked: bool,
@@ -205,48 +207,40 @@ impl LearntLogin {
         matches!(self.access(step), Access::LogsIn | Access::LogsInBySecret | Access::Token)
     }
 
-    /// Returns the lines of a request's table.
-    pub(super) fn request_keys(&self, step: &HttpStep<'_>) -> &'static str {
-        match (self.access(step), self.is_open(step)) {
-            (Access::LogsInBySecret, true) => "open = true\nlogs-in = true\n",
-            (Access::LogsIn | Access::LogsInBySecret, false) => "logs-in = true\n",
-            (Access::LogsOut, _) => "logs-out = true\n",
-            (_, true) => "open = true\n",
-            (_, false) => "",
+    /// Returns the keys of a request's table.
+    pub(super) fn request_keys(&self, step: &HttpStep<'_>) -> Table {
+        let access = self.access(step);
+        table! {
+            "open" => self.is_open(step).then_some(true),
+            "logs-in" => matches!(access, Access::LogsIn | Access::LogsInBySecret).then_some(true),
+            "logs-out" => (access == Access::LogsOut).then_some(true),
         }
     }
 
-    /// Returns the line of `[device]`, if it needs one.
-    pub(super) fn device_key(&self) -> &'static str {
+    /// Returns the value of `device.unchecked-login`, if it needs one.
+    pub(super) fn unchecked(&self) -> Option<Value> {
         if self.exists() && !self.is_checked {
-            "unchecked-login = [\"user\", \"password\"]\n"
-        } else if self.key.is_some() {
-            "unchecked-login = [\"user\"]\n"
+            Some(list(["user", "password"]))
         } else {
-            ""
+            self.key.as_ref().map(|_| list(["user"]))
         }
     }
 
-    /// Returns the line of `[face.http]`, if there is a login.
-    pub(super) fn face_key(&self) -> String {
-        if !self.exists() {
-            return String::new();
-        }
-
-        let mut keys = vec!["learnt = true".to_owned()];
-        keys.extend(self.user.iter().map(|user| format!("user = {}", quoted(user))));
-        // The proof cannot compute a digest, and logs in by Basic.
-        if self.has_basic || self.has_digest() {
-            keys.push("basic = true".to_owned());
-        }
-        keys.extend(self.digest.iter().map(|digest| format!("digest = {digest}")));
-        keys.extend(self.key.iter().map(|key| format!("key = {}", toml_pattern(&key_pattern(key)))));
-        if !self.token_labels.is_empty() {
-            let labels: Vec<String> = self.token_labels.iter().map(|label| regex::escape(label)).collect();
-            let pattern = format!("(?:{})[^a-z0-9]*(?<token>[0-9a-f]{{{TOKEN_DIGITS}}})", labels.join("|"));
-            keys.push(format!("token = {}", toml_pattern(&pattern)));
-        }
-        format!("login = {{ {} }}\n", keys.join(", "))
+    /// Returns the value of `face.http.login`, if there is a login.
+    pub(super) fn value(&self) -> Option<Value> {
+        let labels = Vec::from_iter(self.token_labels.iter().map(|label| regex::escape(label)));
+        let token = format!("(?:{})[^a-z0-9]*(?<token>[0-9a-f]{{{TOKEN_DIGITS}}})", labels.join("|"));
+        self.exists().then(|| {
+            braces! {
+                "learnt" => true,
+                "user" => self.user.as_ref(),
+                // The proof cannot compute a digest, and logs in by Basic.
+                "basic" => (self.has_basic || self.has_digest()).then_some(true),
+                "digest" => self.digest.clone(),
+                "key" => self.key.as_ref().map(|key| pattern(&key_pattern(key))),
+                "token" => (!labels.is_empty()).then(|| pattern(&token)),
+            }
+        })
     }
 
     pub(super) fn describe(&self, found: &HttpFindings<'_>, refusals: &Refusals, notes: &mut Vec<LearnNote>) {
@@ -298,10 +292,10 @@ fn key_pattern(key: &MaskedValue) -> String {
 }
 
 /// Returns the value of the key `digest` for the recorded challenge.
-fn digest(refusals: &Refusals) -> Option<String> {
+fn digest(refusals: &Refusals) -> Option<Value> {
     let mut challenges = refusals.challenge.as_ref()?.response.headers.all("www-authenticate");
     let challenge = challenges.find(|challenge| challenge.starts_with("Digest "))?;
     let realm = challenge.split_once("realm=\"")?.1.split('"').next()?;
     let algorithm = if challenge.contains("SHA-256") { "SHA-256" } else { "MD5" };
-    Some(format!("{{ realm = {}, algorithm = \"{algorithm}\" }}", quoted(realm)))
+    Some(braces! { "realm" => realm, "algorithm" => algorithm })
 }

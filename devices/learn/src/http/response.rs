@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::Response;
+use toml_edit::Value;
 
 use super::exchange::OWN_HOST;
 use super::page_parts::replace_name;
-use crate::description::quoted;
 use crate::escape::literal;
+use crate::values::{braces, in_braces, pairs};
 
 /// Header fields that belong to one connection or one moment.
 const TRANSIENT: [&str; 5] = ["connection", "content-length", "date", "keep-alive", "transfer-encoding"];
@@ -23,10 +24,10 @@ pub(super) struct ResponseWriter {
 impl ResponseWriter {
     pub(super) fn text(self, template: &str) -> String {
         let text = template.replace(OWN_HOST, "{{ request.host }}");
-        quoted(&if self.knows_token { text.replace(PLACEHOLDER, "{{ token }}") } else { text })
+        if self.knows_token { text.replace(PLACEHOLDER, "{{ token }}") } else { text }
     }
 
-    pub(super) fn headers(self, response: &Response) -> String {
+    pub(super) fn headers(self, response: &Response) -> Value {
         let mut fields = BTreeMap::new();
         for (name, value) in response.headers.iter() {
             if name.eq_ignore_ascii_case("set-cookie") {
@@ -41,23 +42,16 @@ impl ResponseWriter {
             }
         }
 
-        let fields =
-            fields.iter().map(|(name, value)| format!("{} = {}", quoted(name), self.text(&literal(value))));
-        format!("{{ {} }}", Vec::from_iter(fields).join(", "))
+        in_braces(pairs(fields.iter().map(|(name, value)| (name, self.text(&literal(value))))))
     }
 
     /// Returns the table of an error. `plug` is the name that its request had.
-    pub(super) fn refusal(self, response: &Response, plug: Option<&str>) -> String {
+    pub(super) fn refusal(self, response: &Response, plug: Option<&str>) -> Value {
         let mut say = literal(&String::from_utf8_lossy(&response.body));
         if let Some(plug) = plug {
             say = replace_name(&say, plug, "{{ asked }}");
         }
-        format!(
-            "{{ status = {}, headers = {}, say = {} }}",
-            response.status,
-            self.headers(response),
-            self.text(&say)
-        )
+        braces! { "status" => response.status, "headers" => self.headers(response), "say" => self.text(&say) }
     }
 }
 

@@ -12,11 +12,13 @@ use fencelab_secrets::names::NameKind;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::Request;
 use regex::bytes::Regex;
-use serde_json::Value;
+use serde_json::Value as Json;
+use toml_edit::visit_mut::VisitMut;
+use toml_edit::{Formatted, Table, Value};
 
 use super::xml_pattern;
-use crate::description::{quoted, toml_pattern};
 use crate::dialogue::words;
+use crate::values::{in_braces, pairs, pattern, table};
 use fencelab_devices::Credentials;
 use fencelab_devices::protocol::http::proofs::is_volatile;
 use fencelab_devices::protocol::http::{form_fields, line};
@@ -28,6 +30,8 @@ const USER: &str = "zqUserqz";
 const PASSWORD: &str = "zqPasswordqz";
 const SECRET: &str = "zqSecretqz";
 
+/// The start of the group for the id of a plug.
+const PLUG_GROUP: &str = "(?<plug>";
 /// The start of the group for the id of a call of JSON-RPC.
 pub(super) const CALL_GROUP: &str = "(?<call>";
 
@@ -202,11 +206,11 @@ impl RequestText {
 
     /// Returns a text that is equal for requests that one description matches.
     pub(super) fn identity(&self) -> String {
-        self.keys("")
+        self.keys("").to_string()
     }
 
-    /// Returns the lines of the description. `plug` is the pattern of the plug's id.
-    pub(super) fn keys(&self, plug: &str) -> String {
+    /// Returns the keys of the description. `plug` is the pattern of the plug's id.
+    pub(super) fn keys(&self, plug: &str) -> Table {
         let writer = PatternWriter { plug };
         let mut parts = self.text.splitn(3, ' ');
         let method = parts.next().unwrap_or_default();
@@ -216,26 +220,38 @@ impl RequestText {
         // A query, JSON and a form get keys of their own, in which the order of fields does not matter.
         let query = target.split_once('?').and_then(|(path, query)| Some((path, writer.fields(query)?)));
         let is_form = self.may_be_form && content.contains('=') && !content.starts_with('<');
-        let described = match serde_json::from_str::<Value>(content) {
-            Ok(json) => writer.document(&json).map(|json| format!("json = {json}\n")),
-            Err(_) if is_form => writer.fields(content).map(|form| format!("form = {form}\n")),
-            Err(_) => None,
+        let (json, form) = match serde_json::from_str(content) {
+            Ok(json) => (writer.document(&json), None),
+            Err(_) if is_form => (None, writer.fields(content)),
+            Err(_) => (None, None),
         };
         let xml = xml_pattern::pattern(content, &|text| writer.regex(text));
 
         // The key `match` has the method, the path, and any other content.
         let mut head: Vec<&str> = vec![method, query.as_ref().map_or(target, |(path, _)| path)];
-        if described.is_none() && xml.is_none() {
+        if json.is_none() && form.is_none() && xml.is_none() {
             head.extend(content.split_whitespace());
         }
-        let query = query.map(|(_, query)| format!("query = {query}\n")).unwrap_or_default();
         let line = writer.regex(&head.join(" ")) + &xml.map(|xml| format!(" {xml}")).unwrap_or_default();
-        let keys = format!("match = {}\n{query}{}", toml_pattern(&line), described.unwrap_or_default());
-        // A request has only one group of each name.
-        match keys.split_once("(?<plug>") {
-            Some((before, behind)) => format!("{before}(?<plug>{}", behind.replace("(?<plug>", "(?:")),
-            None => keys,
-        }
+        let query = query.map(|(_, query)| query);
+        let mut keys = table! { "match" => pattern(&line), "query" => query, "json" => json, "form" => form };
+        OnePlugGroup::default().visit_table_mut(&mut keys);
+        keys
+    }
+}
+
+/// Takes the name from each group for the plug but the first, because a request has only one group of each name.
+#[derive(Default)]
+struct OnePlugGroup {
+    is_seen: bool,
+}
+
+impl VisitMut for OnePlugGroup {
+    fn visit_string_mut(&mut self, regex: &mut Formatted<String>) {
+        let Some((before, behind)) = regex.value().split_once(PLUG_GROUP) else { return };
+        let first = if self.is_seen { "(?:" } else { PLUG_GROUP };
+        *regex = Formatted::new(format!("{before}{first}{}", behind.replace(PLUG_GROUP, "(?:")));
+        self.is_seen = true;
     }
 }
 
@@ -245,13 +261,13 @@ struct PatternWriter<'a> {
 }
 
 impl PatternWriter<'_> {
-    fn pattern(&self, text: &str) -> String {
-        toml_pattern(&self.regex(text))
+    fn pattern(&self, text: &str) -> Value {
+        pattern(&self.regex(text))
     }
 
     fn regex(&self, text: &str) -> String {
         regex::escape(text)
-            .replace(PLUG, &format!("(?<plug>{})", self.plug))
+            .replace(PLUG, &format!("{PLUG_GROUP}{})", self.plug))
             .replace(STAMP, r"[\d.]+")
             .replace(USER, "(?<user>.*?)")
             .replace(PASSWORD, "(?<password>.*?)")
@@ -259,7 +275,7 @@ impl PatternWriter<'_> {
     }
 
     /// Returns an inline table with sorted keys, or `None` if a key is repeated or varies.
-    fn table<'k>(members: impl Iterator<Item = (&'k str, Option<String>)>) -> Option<String> {
+    fn table<'k>(members: impl Iterator<Item = (&'k str, Option<Value>)>) -> Option<Value> {
         let mut sorted = BTreeMap::new();
         for (name, value) in members {
             let varies = [PLUG, STAMP, USER, PASSWORD, SECRET].iter().any(|token| name.contains(token));
@@ -267,56 +283,54 @@ impl PatternWriter<'_> {
                 return None;
             }
         }
-        let members: Vec<String> =
-            sorted.iter().map(|(name, value)| format!("{} = {value}", quoted(name))).collect();
-        Some(format!("{{ {} }}", members.join(", ")))
+        Some(in_braces(pairs(sorted)))
     }
 
-    fn fields(&self, form: &str) -> Option<String> {
-        let value = |name: &str, value: &str| {
-            if is_volatile(name) { "'.*'".to_owned() } else { self.pattern(value) }
-        };
+    fn fields(&self, form: &str) -> Option<Value> {
+        let value =
+            |name: &str, value: &str| if is_volatile(name) { pattern(".*") } else { self.pattern(value) };
         Self::table(form_fields(form)?.iter().map(|(name, text)| (name.as_str(), Some(value(name, text)))))
     }
 
     /// Describes a whole content. The id of a call of JSON-RPC may be any number, which the answer repeats.
-    fn document(&self, json: &Value) -> Option<String> {
+    fn document(&self, json: &Json) -> Option<Value> {
         match json {
-            Value::Object(members) => Self::table(members.iter().map(|(name, value)| {
+            Json::Object(members) => Self::table(members.iter().map(|(name, value)| {
                 let is_call = name == "id" && value.is_u64() && members.contains_key("method");
                 (
                     name.as_str(),
-                    if is_call { Some(format!(r"'{CALL_GROUP}\d+)'")) } else { self.member(name, value) },
+                    if is_call {
+                        Some(pattern(&format!(r"{CALL_GROUP}\d+)")))
+                    } else {
+                        self.member(name, value)
+                    },
                 )
             })),
-            Value::Array(_) => self.value(json),
+            Json::Array(_) => self.value(json),
             _ => None,
         }
     }
 
-    fn member(&self, name: &str, json: &Value) -> Option<String> {
+    fn member(&self, name: &str, json: &Json) -> Option<Value> {
         let is_single = json.is_string() || json.is_number();
-        if is_single && is_volatile(name) { Some("'.*'".to_owned()) } else { self.value(json) }
+        if is_single && is_volatile(name) { Some(pattern(".*")) } else { self.value(json) }
     }
 
-    fn value(&self, json: &Value) -> Option<String> {
+    fn value(&self, json: &Json) -> Option<Value> {
         let text = json.to_string();
         match json {
-            Value::Object(members) => {
+            Json::Object(members) => {
                 Self::table(members.iter().map(|(name, value)| (name.as_str(), self.member(name, value))))
             }
-            Value::Array(items) => Some(format!(
-                "[{}]",
-                items.iter().map(|item| self.value(item)).collect::<Option<Vec<_>>>()?.join(", ")
-            )),
-            Value::String(text) => Some(self.pattern(text)),
-            Value::Bool(_) => Some(text),
-            Value::Number(number)
+            Json::Array(items) => items.iter().map(|item| self.value(item)).collect(),
+            Json::String(text) => Some(self.pattern(text)),
+            Json::Bool(value) => Some((*value).into()),
+            Json::Number(number)
                 if number.is_i64() && ![PLUG, STAMP].iter().any(|token| text.contains(token)) =>
             {
-                Some(text)
+                number.as_i64().map(Value::from)
             }
-            Value::Number(_) | Value::Null => Some(self.pattern(&text)),
+            Json::Number(_) | Json::Null => Some(self.pattern(&text)),
         }
     }
 }

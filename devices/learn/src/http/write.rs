@@ -1,10 +1,13 @@
-//! Writes `[plant]` and `[face.http]`.
+//! Writes a learnt web server as a `device.toml`.
 //!
 //! Each kind of request about a plug, such as its status or its off, gets one request table for all plugs if
 //! a rule says how it names them, and otherwise one for each recorded plug. A column is a key such as
 //! `plug.off_id`, with one value for each plug.
 
 use std::collections::HashSet;
+
+use fencelab_devices::Power;
+use toml_edit::{Item, Table, Value};
 
 use super::answer::{AnswerTemplate, AnswerWriter, PlugFields};
 use super::login::LearntLogin;
@@ -14,133 +17,66 @@ use super::plugs::{HttpFindings, HttpStep};
 use super::refusals::Refusals;
 use super::response::ResponseWriter;
 use super::rule::RequestText;
-use crate::description::{list, quoted};
-use crate::device::NamedTranscript;
+use crate::description::{self, Description};
+use crate::device::{LearnOptions, NamedTranscript};
 use crate::escape::escape_controls;
 use crate::follow::OrderEffect;
 use crate::note::{Certainty, LearnNote};
 use crate::timing;
-use fencelab_devices::Power;
-use fencelab_devices::duration;
+use crate::values::{TableEdits, dotted, false_because, in_braces, list, number_or_template, table};
 
 /// The pattern for the name of a plug that the device does not have.
 const ANY_NAME: &str = "[-.0-9A-Z_a-z]+";
 
-/// How the recorded client has reached the server.
-#[derive(Clone, Copy)]
-pub(super) struct RecordedService {
-    is_plain: bool,
-    port: Option<u16>,
-}
-
-impl RecordedService {
-    pub(super) fn of(transcripts: &[NamedTranscript]) -> Self {
-        let links = || transcripts.iter().map(|named| &named.transcript.header.link);
-        Self {
-            is_plain: links().all(|link| link.protocol == "http"),
-            port: links().find_map(|link| link.port),
-        }
-    }
-
-    /// Returns its keys. Some agents know only one port.
-    pub(super) fn keys(self) -> String {
-        match self.port {
-            None | Some(0 | 80 | 443) => format!("plain = {}\n", self.is_plain),
-            Some(port) => format!("plain = {}\nport = {port}\n", self.is_plain),
-        }
-    }
-}
-
-/// Returns the two tables.
-pub(super) fn tables(
+pub(super) fn write<'a>(
     found: &HttpFindings<'_>,
     model: &HttpModel<'_, '_>,
     login: &LearntLogin,
     refusals: &Refusals,
-    service: RecordedService,
+    transcripts: &'a [NamedTranscript],
+    options: &LearnOptions,
     notes: &mut Vec<LearnNote>,
-) -> String {
-    let mut text = "\n[plant]\nplugs = [\n".to_owned();
-    for plug in &model.plugs {
-        let power = model.starts.iter().find_map(|start| start.get(plug)).unwrap_or(&Power::On);
-        text += &format!("    {{ name = {}, power = \"{power}\" }},\n", quoted(plug));
-    }
-    text += "]\n";
-    let mut turning = String::new();
+) -> Description<'a> {
+    let start = |plug| model.starts.iter().find_map(|start| start.get(plug)).copied().unwrap_or(Power::On);
+    let mut plant =
+        table! { "plugs" => description::plugs(model.plugs.iter().map(|plug| (plug, start(plug)))) };
+
+    let sign = found.signs.first();
+    let (on, off) = sign.map_or(("on", "off"), |sign| (sign.on, sign.off));
+    let mut words = table! { "on" => on, "off" => off };
     for power in [Power::Off, Power::On] {
         if model.kinds.iter().any(|kind| kind.effect == Some(OrderEffect::from_power(power))) {
             let (delay, state) = model::delay(found, power);
-            text += &format!("delay.{power} = \"{}\"\n", duration::format(timing::value(&delay)));
+            timing::add_delay(&mut plant, &power.to_string(), timing::switching(power), &delay);
             notes.push(timing::note(timing::switching(power), &delay));
             if let Some((state, place)) = state {
-                turning += &format!(", turning-{power} = {}", quoted(state));
+                words.set(&format!("turning-{power}"), sign.and(Some(state)));
                 notes.push(timing::state_note(state, power, &place));
             }
         }
     }
     describe(found, model, notes);
 
-    // Write the requests about plugs, and then all other recorded requests.
-    let mut requests = RequestTables {
-        answers: AnswerWriter { found, model },
-        columns: String::new(),
-        tables: String::new(),
-        known: HashSet::new(),
-        login,
-        refusals,
+    let links = || transcripts.iter().map(|named| &named.transcript.header.link);
+    let requests = RequestTables::new(AnswerWriter { found, model }, login, refusals);
+    let face = table! {
+        "plain" => links().all(|link| link.protocol == "http"),
+        // Some agents know only one port.
+        "port" => links().find_map(|link| link.port).filter(|port| ![0, 80, 443].contains(port)),
+        "words" => in_braces(words),
+        "login" => login.value(),
+        "errors" => dotted(login_errors(login, refusals)),
+        "plug" => dotted(requests.columns),
+        "request" => requests.tables,
     };
-    for kind in &model.kinds {
-        match &kind.general {
-            Some(general) => requests.add_general(kind, general),
-            None => requests.add_for_each(kind),
-        }
-    }
-    // The last answer counts, because a client may wait for a job to end. One that shows the power comes first.
-    let mut others: Vec<&HttpStep<'_>> = found.steps.iter().rev().collect();
-    others.sort_by_key(|step| (step.shows.is_none(), step.file));
-    for step in others {
-        let is_covered = model
-            .kinds
-            .iter()
-            .filter_map(|kind| kind.general.as_ref())
-            .any(|rule| rule.plug_of(&step.request).is_some());
-        if !is_covered && requests.known.insert(step.request.identity()) {
-            let answer = requests.answers.template(step, None);
-            requests.add(step, step.request.keys(""), harmless(found, step), &answer);
-        }
-    }
-
-    // These come last, because their patterns also fit other addresses.
-    for kind in &model.kinds {
-        requests.add_missing_plug(kind);
-    }
-
-    // Of the columns that lists show, write only those to which a request refers.
-    for column in &model.columns {
-        let is_used = requests.tables.contains(&format!("plug.{} ", column.name))
-            || requests.tables.contains(&quoted(&column.name));
-        if is_used {
-            let values = model.plugs.iter().map(|plug| column.values.get(plug).map_or("", String::as_str));
-            requests.columns += &format!("plug.{} = [{}]\n", column.name, list(values));
-        }
-    }
-    let words = found
-        .signs
-        .first()
-        .map(|sign| format!("on = {}, off = {}{turning}", quoted(sign.on), quoted(sign.off)));
-    let login = login.face_key() + &login_errors(login, refusals);
-    text + &format!(
-        "\n[face.http]\n{}words = {{ {} }}\n{login}{}{}",
-        service.keys(),
-        words.as_deref().unwrap_or("on = \"on\", off = \"off\""),
-        requests.columns,
-        requests.tables
-    )
+    let mut device = description::device(transcripts, options, None);
+    device.set("unchecked-login", login.unchecked());
+    Description { transcripts, device, plant, face: ("http", face) }
 }
 
-/// Returns the lines with the recorded answers to a missing login and to a wrong one.
-fn login_errors(login: &LearntLogin, refusals: &Refusals) -> String {
-    let mut lines = String::new();
+/// Returns the recorded answers to a missing login and to a wrong one.
+fn login_errors(login: &LearntLogin, refusals: &Refusals) -> Table {
+    let mut errors = Table::new();
     for (name, exchange) in [("http-401", &refusals.challenge), ("wrong-login", &refusals.wrong_login)] {
         let Some(exchange) = exchange else { continue };
         let mut response = exchange.response.clone();
@@ -156,10 +92,9 @@ fn login_errors(login: &LearntLogin, refusals: &Refusals) -> String {
             // A request without a login gets this answer too, and its client waits for the challenge.
             continue;
         }
-        lines +=
-            &format!("errors.{name} = {}\n", ResponseWriter { knows_token: false }.refusal(&response, None));
+        errors.set(name, ResponseWriter { knows_token: false }.refusal(&response, None));
     }
-    lines
+    errors
 }
 
 /// Adds the notes about the status and the orders.
@@ -203,58 +138,120 @@ fn describe(found: &HttpFindings<'_>, model: &HttpModel<'_, '_>, notes: &mut Vec
     }
 }
 
-/// Returns the line that keeps the guard from passing a request that is not known to be harmless. A plain GET may switch, too.
-fn harmless(found: &HttpFindings<'_>, step: &HttpStep<'_>) -> &'static str {
+/// Returns the value that keeps the guard from passing a request that is not known to be harmless. A plain GET may switch, too.
+fn harmless(found: &HttpFindings<'_>, step: &HttpStep<'_>) -> Option<Value> {
     let same = || found.steps.iter().filter(|other| other.key == step.key);
     let reads = same().any(|other| other.shows.is_some() || other.act.is_some_and(|act| act.is_reading));
     let only_logs_in = step.request.logs_in() && step.form.weight == 0;
     if found.orders.is_suspect(step.key) || found.effect(step).is_some() {
-        "harmless = false  # This request may switch a plug. If it \
-         does, write `orders` in place of this line.\n"
+        Some(false_because(
+            "This request may switch a plug. If it does, write `orders` in place of this line.",
+        ))
     } else if only_logs_in || reads && !found.orders.is_unproven(step.key) {
-        ""
+        None
     } else {
-        "harmless = false  # No status query used this request. Remove \
-         this line if it never changes power.\n"
+        Some(false_because("No status query used this request. Remove this line if it never changes power."))
     }
 }
 
-/// The text of the `[[face.http.request]]` tables, while it is being built.
+/// The tables `[[face.http.request]]`.
 struct RequestTables<'f, 'a> {
     answers: AnswerWriter<'f, 'a>,
-    /// The lines that say by which id each kind of request names each plug.
-    columns: String,
-    tables: String,
+    /// The ids by which each kind of request names each plug, and the further values that answers show.
+    columns: Table,
+    tables: Vec<Table>,
     /// The identities of the recorded requests that are described.
     known: HashSet<String>,
     login: &'f LearntLogin,
     refusals: &'f Refusals,
 }
 
-impl RequestTables<'_, '_> {
-    /// Adds the column of a kind's ids, unless they are the names of the plugs. Returns the lines that the kind's requests get.
-    fn add_column(&mut self, kind: &RequestKind<'_, '_>, id: impl Fn(&str) -> Option<String>) -> String {
-        let mut lines = format!("name = \"{}\"\n", kind.name);
+impl<'f, 'a> RequestTables<'f, 'a> {
+    /// Describes the requests about plugs, and then all other recorded requests.
+    fn new(answers: AnswerWriter<'f, 'a>, login: &'f LearntLogin, refusals: &'f Refusals) -> Self {
+        let model = answers.model;
+        let mut requests = Self {
+            answers,
+            columns: Table::new(),
+            tables: Vec::new(),
+            known: HashSet::new(),
+            login,
+            refusals,
+        };
+        for kind in &model.kinds {
+            match &kind.general {
+                Some(general) => requests.add_general(kind, general),
+                None => requests.add_for_each(kind),
+            }
+        }
+        requests.add_others();
+        // These come last, because their patterns also fit other addresses.
+        for kind in &model.kinds {
+            requests.add_missing_plug(kind);
+        }
+        requests.add_listed_columns();
+        requests
+    }
+
+    /// Adds the recorded requests that no earlier table answers.
+    fn add_others(&mut self) {
+        let AnswerWriter { found, model } = self.answers;
+        // The last answer counts, because a client may wait for a job to end. One that shows the power comes first.
+        let mut others: Vec<&HttpStep<'_>> = found.steps.iter().rev().collect();
+        others.sort_by_key(|step| (step.shows.is_none(), step.file));
+        for step in others {
+            let mut rules = model.kinds.iter().filter_map(|kind| kind.general.as_ref());
+            let is_covered = rules.any(|rule| rule.plug_of(&step.request).is_some());
+            if !is_covered && self.known.insert(step.request.identity()) {
+                let answer = self.answers.template(step, None);
+                self.add(
+                    step,
+                    step.request.keys(""),
+                    &table! { "harmless" => harmless(found, step) },
+                    &answer,
+                );
+            }
+        }
+    }
+
+    /// Adds those columns of lists to which a request refers.
+    fn add_listed_columns(&mut self) {
+        let model = self.answers.model;
+        for column in &model.columns {
+            if self.tables.iter().any(|request| uses_column(request, &column.name)) {
+                let values =
+                    model.plugs.iter().map(|plug| column.values.get(plug).map_or("", String::as_str));
+                self.columns.set(&column.name, list(values));
+            }
+        }
+    }
+
+    /// Adds the column of a kind's ids, unless they are the names of the plugs. Returns the keys that the kind's requests get.
+    fn add_column(&mut self, kind: &RequestKind<'_, '_>, id: impl Fn(&str) -> Option<String>) -> Table {
+        let mut role = table! { "name" => kind.name.to_string() };
         let plugs = &self.answers.model.plugs;
         if let Some(PlugNaming::Listed(column)) = kind.general.as_ref().map(|general| &general.naming) {
-            lines += &format!("plug-by = {}\n", quoted(&column.name));
+            role.set("plug-by", &column.name);
         } else if plugs.iter().any(|plug| id(plug).is_some_and(|id| id != *plug)) {
-            let ids: Vec<String> = plugs.iter().map(|plug| id(plug).unwrap_or_default()).collect();
-            self.columns += &format!("plug.{}_id = [{}]\n", kind.name, list(ids.iter().map(String::as_str)));
-            lines += &format!("plug-by = \"{}_id\"\n", kind.name);
+            let column = format!("{}_id", kind.name);
+            self.columns.set(&column, list(plugs.iter().map(|plug| id(plug).unwrap_or_default())));
+            role.set("plug-by", column);
         }
-        if let Some(effect) = kind.effect {
-            return lines + &format!("orders = \"{}\"\n", effect.name());
+        match kind.effect {
+            Some(effect) => role.set("orders", effect.name()),
+            None => role.set(
+                "harmless",
+                kind.samples.iter().find_map(|(_, step)| harmless(self.answers.found, step)),
+            ),
         }
-        let mut doubts = kind.samples.iter().map(|(_, step)| harmless(self.answers.found, step));
-        lines + doubts.find(|line| !line.is_empty()).unwrap_or_default()
+        role
     }
 
     /// Adds the request for any plug. A recorded plug that is answered in another way gets its own before it.
     fn add_general(&mut self, kind: &RequestKind<'_, '_>, general: &GeneralRequest) {
-        let mut lines = self.add_column(kind, |plug| general.naming.id(plug));
-        let has_column = lines.contains("plug-by");
-        lines.extend(self.absent_key(kind).map(|(line, _)| line));
+        let mut role = self.add_column(kind, |plug| general.naming.id(plug));
+        let has_column = role.contains_key("plug-by");
+        role.set("absent", self.absent(kind).map(|(answer, _)| answer));
         let template = |(plug, step): &(&str, &HttpStep<'_>)| {
             let mut fields: PlugFields = vec![((*plug).to_owned(), "id".to_owned())];
             if has_column
@@ -273,7 +270,7 @@ impl RequestTables<'_, '_> {
             self.known.insert(step.request.identity());
             if answer != usual {
                 let id = regex::escape(&general.naming.id(plug).unwrap_or_default());
-                self.add(step, general.request.keys(&id), &lines, answer);
+                self.add(step, general.request.keys(&id), &role, answer);
             }
         }
         let ids: Vec<String> =
@@ -289,25 +286,25 @@ impl RequestTables<'_, '_> {
             vec![escaped().collect::<Vec<_>>().join("|")]
         };
         for pattern in patterns {
-            self.add(usual_step, general.request.keys(&pattern), &lines, usual);
+            self.add(usual_step, general.request.keys(&pattern), &role, usual);
         }
     }
 
-    /// Returns the line with the recorded answer for a missing plug, and the id that was asked for.
-    fn absent_key(&self, kind: &RequestKind<'_, '_>) -> Option<(String, String)> {
+    /// Returns the recorded answer for a missing plug, and the id that was asked for.
+    fn absent(&self, kind: &RequestKind<'_, '_>) -> Option<(Value, String)> {
         let general = kind.general.as_ref()?;
         let writer = ResponseWriter { knows_token: self.login.knows_token(kind.samples.first()?.1) };
         self.refusals.missing_plug.iter().find_map(|(plug, exchange)| {
             let request = RequestText::new(&exchange.request, &[], Some(plug));
             let id = general.id_in(&request, plug)?;
-            Some((format!("absent = {}\n", writer.refusal(&exchange.response, Some(id))), id.to_owned()))
+            Some((writer.refusal(&exchange.response, Some(id)), id.to_owned()))
         })
     }
 
     /// Adds a request for any other name of a plug, if the answer to one was recorded.
     fn add_missing_plug(&mut self, kind: &RequestKind<'_, '_>) {
         let (Some(general), Some((plug, step))) = (&kind.general, kind.samples.first()) else { return };
-        let Some((absent, id)) = self.absent_key(kind) else { return };
+        let Some((absent, id)) = self.absent(kind) else { return };
         // The usual request takes any number.
         if general.naming.id(plug).iter().chain([&id]).all(|id| id.parse::<u32>().is_ok()) {
             return;
@@ -315,12 +312,11 @@ impl RequestTables<'_, '_> {
 
         // No plug has an id in this column, so the answer is always `absent`.
         let column = format!("{}_missing", kind.name);
-        self.columns += &format!("plug.{column} = \"\"\n");
-        let access = self.login.request_keys(step);
-        self.tables += &format!(
-            "\n[[face.http.request]]\n{}name = \"{column}\"\nplug-by = \"{column}\"\n{access}{absent}",
-            general.request.keys(ANY_NAME)
-        );
+        self.columns.set(&column, "");
+        let mut request = general.request.keys(ANY_NAME);
+        request.extend(table! { "name" => &column, "plug-by" => &column, "absent" => absent });
+        request.extend(self.login.request_keys(step));
+        self.tables.push(request);
     }
 
     /// Adds a request for each recorded plug. One that names no plug is left to the other requests, unless it is an order.
@@ -351,7 +347,7 @@ impl RequestTables<'_, '_> {
             let index = kind.samples.iter().position(|(sampled, _)| *sampled == plug)?;
             named[index].as_ref().map(|(_, id)| id.clone())
         };
-        let lines = self.add_column(kind, id);
+        let role = self.add_column(kind, id);
         for ((_, step), named) in kind.samples.iter().zip(&named) {
             let keys = match named {
                 Some((request, id)) => request.keys(&regex::escape(id)),
@@ -360,24 +356,30 @@ impl RequestTables<'_, '_> {
             };
             self.known.insert(step.request.identity());
             let answer = self.answers.template(step, Some(&Vec::new()));
-            self.add(step, keys, &lines, &answer);
+            self.add(step, keys, &role, &answer);
         }
     }
 
-    /// Appends one request table. `keys` are the lines that match the request, and `lines` say what it does.
-    fn add(&mut self, step: &HttpStep<'_>, keys: String, lines: &str, answer: &AnswerTemplate) {
-        let exchange = step.exchange;
-        let writer = ResponseWriter { knows_token: self.login.knows_token(step) };
-        let access = self.login.request_keys(step);
-        let is_order = lines.lines().any(|line| line.starts_with("orders ="));
-        let result = if is_order { self.answers.result_key(step) } else { String::new() };
+    /// Appends one request table. `request` has the keys that match it, and `role` those that say what it does.
+    fn add(&mut self, step: &HttpStep<'_>, mut request: Table, role: &Table, answer: &AnswerTemplate) {
+        request.extend(role);
+        if role.contains_key("orders") {
+            request.extend(self.answers.result_key(step));
+        }
+        request.extend(self.login.request_keys(step));
 
-        self.tables += &format!(
-            "\n[[face.http.request]]\n{keys}{lines}{result}{access}status = {}\nheaders = {}\nsay = {}\nsource = {}\n",
-            answer.status,
-            writer.headers(&exchange.response),
-            writer.text(&answer.say),
-            quoted(&exchange.place.to_string()),
-        );
+        let writer = ResponseWriter { knows_token: self.login.knows_token(step) };
+        request.extend(table! {
+            "status" => number_or_template(&answer.status),
+            "headers" => writer.headers(&step.exchange.response),
+            "say" => writer.text(&answer.say),
+            "source" => &step.exchange.place,
+        });
+        self.tables.push(request);
     }
+}
+
+fn uses_column(request: &Table, column: &str) -> bool {
+    let text = |key| request.get(key).and_then(Item::as_str).unwrap_or_default();
+    text("plug-by") == column || text("say").contains(&format!("plug.{column} "))
 }

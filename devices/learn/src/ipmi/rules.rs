@@ -2,43 +2,88 @@
 //! effect.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use fencelab_wire::ipmi::CompletionCode;
+use toml_edit::Table;
 
 use crate::ipmi::power;
 use crate::ipmi::power::{ControlAnswer, ControlOrder, PowerHistory};
 use crate::ipmi::read::IpmiEvidence;
 use crate::note::{Certainty, LearnNote};
 use crate::story::EvidenceLine;
+use crate::values::{IntoItem, braces, hexadecimal, table};
 use fencelab_devices::Power;
-use fencelab_devices::duration;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
 use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
 
 /// The value of Chassis Control for a diagnostic interrupt. It follows those for a cycle and a reset.
 const NMI: u8 = 4;
 
-/// An IPMI rule of the draft, as pieces of TOML.
-#[derive(Clone, Debug, Eq, PartialEq)]
+/// The names of the values of Chassis Control in `device.toml`.
+const ORDER_NAMES: [&str; 6] = ["off", "on", "cycle", "reset", "nmi", "soft-off"];
+
+/// An IPMI rule of the draft.
 pub(super) struct DraftRule {
-    /// The inside of `on`.
-    pub(super) on: String,
-    /// The value of `answer`.
-    pub(super) answer: String,
-    /// More keys, each with its value.
-    pub(super) more: Vec<String>,
-    pub(super) source: EvidenceLine,
+    on: RuleCondition,
+    answer: ControlAnswer,
+    effect: RuleEffect,
+    source: EvidenceLine,
 }
 
-/// Returns the name of an order in `device.toml`.
-fn word(value: u8) -> String {
-    let words = ["off", "on", "cycle", "reset", "nmi", "soft-off"];
-    words.get(usize::from(value)).map_or_else(|| value.to_string(), |word| format!("\"{word}\""))
+#[derive(PartialEq)]
+struct RuleCondition {
+    command: CommandId,
+    /// The value of Chassis Control.
+    value: Option<u8>,
+    data: Option<String>,
+    while_power: Option<Power>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum RuleEffect {
+    Usual,
+    Nothing,
+    Moves(Power, Duration),
+}
+
+impl DraftRule {
+    pub(super) fn table(&self) -> Table {
+        let RuleCondition { command: id, value, data, while_power } = &self.on;
+        let command = match command_name(*id) {
+            name if name.starts_with("netfn") => {
+                braces! { "netfn" => hexadecimal(id.netfn), "cmd" => hexadecimal(id.cmd) }.into_item()
+            }
+            name => name.into_item(),
+        };
+        let value = value.map(|value| order_name(value).map_or(value.into_item(), IntoItem::into_item));
+        let (moves, done_after) = match self.effect {
+            RuleEffect::Moves(power, delay) => (Some(power), Some(delay)),
+            RuleEffect::Usual | RuleEffect::Nothing => (None, None),
+        };
+        table! {
+            "on" => braces! {
+                "command" => command, "value" => value, "data" => data.as_ref(), "while-power" => *while_power
+            },
+            "answer" => match self.answer {
+                ControlAnswer::Silence => "silence".into_item(),
+                ControlAnswer::Code(code) => braces! { "completion" => hexadecimal(code) }.into_item(),
+            },
+            "moves" => moves,
+            "done-after" => done_after,
+            "done" => (self.effect == RuleEffect::Nothing).then_some(false),
+            "source" => &self.source,
+        }
+    }
+}
+
+fn order_name(value: u8) -> Option<&'static str> {
+    ORDER_NAMES.get(usize::from(value)).copied()
 }
 
 /// Returns the name of an order in a sentence.
 fn describe_order(value: u8) -> String {
-    format!("the power command {}", word(value).trim_matches('"'))
+    format!("the power command {}", order_name(value).unwrap_or(&value.to_string()))
 }
 
 /// Returns what an emulated BMC answers to an order without a rule.
@@ -57,7 +102,7 @@ pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<
     for order in &history.orders {
         groups.entry((order.value, order.before.map(|power| power == Power::On))).or_default().push(order);
     }
-    let mut rules: Vec<(u8, Option<Power>, DraftRule)> = Vec::new();
+    let mut rules: Vec<DraftRule> = Vec::new();
     for ((value, _), orders) in groups {
         let Some(first) = orders.first() else { continue };
         let before = first.before;
@@ -95,44 +140,31 @@ pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<
                 .with_evidence(orders.iter().map(|order| &order.place)),
         );
         // If the order has the same answer while the power is on and while it is off, widen the earlier rule.
-        let twin = rules.iter_mut().find(|(other, power, twin)| {
-            *other == value && power.is_some() && (&twin.answer, &twin.more) == (&rule.answer, &rule.more)
+        let twin = rules.iter_mut().find(|twin| {
+            twin.on.while_power.is_some()
+                && (twin.on.value, twin.answer, twin.effect) == (rule.on.value, rule.answer, rule.effect)
         });
         match twin {
-            Some((_, power, twin)) => {
-                *power = None;
-                twin.on = format!("command = \"chassis-control\", value = {}", word(value));
-            }
-            None => rules.push((value, before, rule)),
+            Some(twin) => twin.on.while_power = None,
+            None => rules.push(rule),
         }
     }
     // The first matching rule wins, so rules for one power come before those for any.
-    rules.sort_by_key(|(value, before, _)| (*value, before.is_none()));
-    rules.into_iter().map(|(.., rule)| rule).collect()
+    rules.sort_by_key(|rule| (rule.on.value, rule.on.while_power.is_none()));
+    rules
 }
 
 fn rule(order: &ControlOrder, history: &PowerHistory) -> DraftRule {
-    let mut on = format!("command = \"chassis-control\", value = {}", word(order.value));
-    if let Some(power) = order.before {
-        on.push_str(&format!(", while-power = \"{power}\""));
-    }
-    let mut more = Vec::new();
-    let answer = match order.outcome {
-        ControlAnswer::Silence => "\"silence\"".to_owned(),
-        ControlAnswer::Code(code) => format!("{{ completion = 0x{code:02X} }}"),
-    };
-    if matches!(order.outcome, ControlAnswer::Code(0) | ControlAnswer::Silence) {
-        match order.after {
-            Some(power) if order.is_done() => {
-                more.push(format!("moves = \"{power}\""));
-                let delay = history.delay(order.value, power).estimate().unwrap_or_default();
-                more.push(format!("done-after = \"{}\"", duration::format(delay)));
-            }
-            _ if order.outcome == ControlAnswer::Code(0) => more.push("done = false".to_owned()),
-            _ => {}
+    let effect = match (order.outcome, order.after) {
+        (ControlAnswer::Code(0) | ControlAnswer::Silence, Some(power)) if order.is_done() => {
+            RuleEffect::Moves(power, history.delay(order.value, power).estimate().unwrap_or_default())
         }
-    }
-    DraftRule { on, answer, more, source: order.place.clone() }
+        (ControlAnswer::Code(0), _) => RuleEffect::Nothing,
+        _ => RuleEffect::Usual,
+    };
+    let command = CommandId::CHASSIS_CONTROL;
+    let on = RuleCondition { command, value: Some(order.value), data: None, while_power: order.before };
+    DraftRule { on, answer: order.outcome, effect, source: order.place.clone() }
 }
 
 /// Returns rules for chassis commands that the device always refuses or never answers, since an emulated BMC
@@ -159,11 +191,6 @@ pub(super) fn others(recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) ->
     let mut rules = Vec::new();
     for (id, answers) in commands {
         let name = command_name(id);
-        let command = if name.starts_with("netfn") {
-            format!("{{ netfn = 0x{:02x}, cmd = 0x{:02x} }}", id.netfn, id.cmd)
-        } else {
-            format!("\"{name}\"")
-        };
         let Some((first, ..)) = answers.first() else { continue };
         let is_always_same = answers.iter().all(|(outcome, ..)| outcome == first);
         if *first == ControlAnswer::Silence && is_always_same {
@@ -174,27 +201,23 @@ pub(super) fn others(recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) ->
             );
         }
         for (outcome, exchange, place) in &answers {
-            let answer = match outcome {
-                ControlAnswer::Silence if is_always_same => "\"silence\"".to_owned(),
-                ControlAnswer::Code(code)
-                    if *code != 0
-                        && (id.netfn == CommandId::CHASSIS_STATUS.netfn
-                            || id == CommandId::ACPI_POWER_STATE) =>
-                {
-                    format!("{{ completion = 0x{code:02X} }}")
-                }
-                _ => continue,
+            let is_about_power =
+                id.netfn == CommandId::CHASSIS_STATUS.netfn || id == CommandId::ACPI_POWER_STATE;
+            let needs_rule = match outcome {
+                ControlAnswer::Silence => is_always_same,
+                ControlAnswer::Code(code) => *code != 0 && is_about_power,
             };
-            let data = fencelab_base::hex::encode_spaced(&exchange.request.data);
             // If the answers differ, the rule holds only for requests with the same data.
-            let on = if data.is_empty() || is_always_same {
-                format!("command = {command}")
-            } else {
-                format!("command = {command}, data = \"{data}\"")
-            };
-            let rule = DraftRule { on, answer, more: Vec::new(), source: place.clone() };
-            if !rules.iter().any(|known: &DraftRule| known.on == rule.on) {
-                rules.push(rule);
+            let data = Some(fencelab_base::hex::encode_spaced(&exchange.request.data))
+                .filter(|data| !data.is_empty() && !is_always_same);
+            let on = RuleCondition { command: id, value: None, data, while_power: None };
+            if needs_rule && !rules.iter().any(|known: &DraftRule| known.on == on) {
+                rules.push(DraftRule {
+                    on,
+                    answer: *outcome,
+                    effect: RuleEffect::Usual,
+                    source: place.clone(),
+                });
             }
         }
     }

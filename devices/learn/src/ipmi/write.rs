@@ -1,23 +1,21 @@
 //! Writes a learnt BMC as a `device.toml`.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
-use std::time::Duration;
 
-use crate::description;
-use crate::description::quoted;
-use crate::device::{LearnOptions, NamedTranscript, evidence_name};
-use crate::escape::escape_controls;
-use crate::follow::DelayBounds;
-use crate::ipmi::access::BmcAccess;
-use crate::ipmi::power;
-use crate::ipmi::power::PowerHistory;
-use crate::ipmi::rules::DraftRule;
-use crate::only_plug;
-use crate::timing;
 use fencelab_base::hex;
 use fencelab_devices::Power;
-use fencelab_devices::duration;
+use toml_edit::Table;
+
+use crate::description::{self, Description};
+use crate::device::{LearnOptions, NamedTranscript};
+use crate::follow::DelayBounds;
+use crate::ipmi::access::BmcAccess;
+use crate::ipmi::power::{self, PowerHistory};
+use crate::ipmi::rules::DraftRule;
+use crate::values::{TableEdits, braces, hexadecimal, list, table};
+use crate::{only_plug, timing};
+
+const STATUS: &str = "get-chassis-status";
 
 /// Everything that was learnt about a BMC.
 pub(super) struct BmcModel<'a> {
@@ -37,48 +35,11 @@ pub(super) struct OrderDelays {
     pub(super) soft_off: Option<DelayBounds>,
 }
 
-impl OrderDelays {
-    /// Returns the delays as the draft has them.
-    fn entries(&self) -> Vec<DelayEntry> {
-        let mut entries = Vec::new();
-        for (key, what, delay) in [
-            ("off", "switching off", &self.off),
-            ("on", "switching on", &self.on),
-            ("soft-off", "a soft shutdown", &self.soft_off),
-        ] {
-            if let Some(delay) = delay {
-                let (_, comment) = timing::sentence(what, delay);
-                entries.push(DelayEntry { key, time: timing::value(delay), comment });
-            }
-        }
-        // For a cycle, the description holds the pause between off and on.
-        if let Some(cycle) = &self.cycle
-            && cycle.within.is_some()
-        {
-            let value = |delay: &Option<DelayBounds>| delay.as_ref().map(timing::value).unwrap_or_default();
-            let pause = timing::value(cycle).saturating_sub(value(&self.off) + value(&self.on));
-            let (_, comment) = timing::sentence("a power cycle", cycle);
-            entries.push(DelayEntry { key: "cycle", time: pause, comment });
-        }
-        entries
-    }
-}
-
-/// One key of the table `delay`, with the comment that says how it was measured.
-struct DelayEntry {
-    key: &'static str,
-    time: Duration,
-    comment: String,
-}
-
-/// Returns the text of the draft. Without `names_files`, it names no file of the device's folder.
-pub(super) fn write(
+pub(super) fn write<'a>(
     found: &BmcModel<'_>,
-    transcripts: &[NamedTranscript],
+    transcripts: &'a [NamedTranscript],
     options: &LearnOptions,
-    names_files: bool,
-) -> String {
-    let mut text = description::head(transcripts);
+) -> Description<'a> {
     let mut options = options.clone();
     let headers = || transcripts.iter().map(|named| &named.transcript.header.device);
     if headers().all(|device| device.vendor == "unknown") {
@@ -89,131 +50,111 @@ pub(super) fn write(
     }
     // These agents support any BMC. The recordings may be of another tool.
     let default_agent = if found.access.v15 { "fence_ipmilan" } else { "fence_ipmilanplus" };
-    description::device(&mut text, transcripts, &options, names_files, Some(default_agent));
-    plant(&mut text, found, &only_plug::name(transcripts));
-    text.push_str("\n[face.ipmi]\n");
-    access(&mut text, found.access);
-    if names_files {
-        let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
-        let _ = writeln!(text, "answers = [{}]", description::list(names));
+    let device = description::device(transcripts, &options, Some(default_agent));
+
+    let mut face = access(found.access);
+    face.set("answers", list(description::file_names(transcripts)));
+    face.set("state", states(found.history, found.shapes));
+    let mut rules = if found.shapes { shape_rules(found.history) } else { Vec::new() };
+    rules.extend(found.rules.iter().map(DraftRule::table));
+    face.set("rule", rules);
+    Description {
+        transcripts,
+        device,
+        plant: plant(found, &only_plug::name(transcripts)),
+        face: ("ipmi", face),
     }
-    states(&mut text, found.history, found.shapes);
-    for rule in found.rules {
-        let _ = writeln!(text, "\n[[face.ipmi.rule]]\non = {{ {} }}\nanswer = {}", rule.on, rule.answer);
-        for more in &rule.more {
-            let _ = writeln!(text, "{more}");
-        }
-        let _ = writeln!(text, "source = {}", quoted(&rule.source.to_string()));
-    }
-    text
 }
 
-fn plant(text: &mut String, found: &BmcModel<'_>, plug: &str) {
+fn plant(found: &BmcModel<'_>, plug: &str) -> Table {
     let start = found.history.starts.iter().flatten().next().copied().unwrap_or(Power::On);
-    let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = {}, power = \"{start}\" }}]", quoted(plug));
-    let delays = found.delays.entries();
-    for DelayEntry { comment, .. } in &delays {
-        let _ = writeln!(text, "# {}.", escape_controls(comment));
-    }
-    let parts: Vec<String> = delays
-        .iter()
-        .map(|DelayEntry { key, time, .. }| format!("{key} = \"{}\"", duration::format(*time)))
-        .collect();
-    if !parts.is_empty() {
-        let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
-    }
-}
+    let mut plant = table! { "plugs" => description::plugs([(plug, start)]) };
 
-fn access(text: &mut String, access: &BmcAccess) {
-    let versions = [("1.5", access.v15), ("2.0", access.v20)];
-    let versions = versions.iter().filter(|(_, is_spoken)| *is_spoken).map(|(version, _)| *version);
-    let _ = writeln!(text, "versions = [{}]", description::list(versions));
-    if let Some(types) = &access.auth_types {
-        let _ = writeln!(text, "auth-types = [{}]", description::list(types.iter().copied()));
-    }
-    if !access.suites.is_empty() {
-        let suites: Vec<String> = access.suites.iter().map(u8::to_string).collect();
-        let _ = writeln!(text, "cipher-suites = [{}]", suites.join(", "));
-    }
-    for (key, value, usual) in [
-        ("answers-cipher-suites", access.answers_suites.unwrap_or(true), true),
-        ("answers-ping", access.answers_ping, true),
-        ("per-message-auth", access.per_message_auth, true),
-        ("echoes-open-session-privilege", access.echoes_privilege, false),
-    ] {
-        if value != usual {
-            let _ = writeln!(text, "{key} = {value}");
+    let OrderDelays { off, on, cycle, soft_off } = found.delays;
+    for (key, what, delay) in
+        [("off", "switching off", off), ("on", "switching on", on), ("soft-off", "a soft shutdown", soft_off)]
+    {
+        if let Some(delay) = delay {
+            timing::add_delay(&mut plant, key, what, delay);
         }
     }
-    if access.nameless_user {
-        text.push_str(
-            "# The device says that it has a user without a name. What that user may do is not known.\n",
-        );
-        text.push_str("users = [{ name = \"lab\" }, { name = \"\", privilege = \"user\" }]\n");
+    if let Some(cycle) = cycle.as_ref().filter(|cycle| cycle.within.is_some()) {
+        timing::add_delay(&mut plant, "cycle", "a power cycle", cycle);
+        // For a cycle, the description holds only the pause between off and on.
+        let switching = off.iter().chain(on).map(timing::value).sum();
+        timing::set_delay(&mut plant, "cycle", timing::value(cycle).saturating_sub(switching));
     }
-    if let Some(channel) = access.channel.filter(|channel| *channel != 1) {
-        let _ = writeln!(text, "channel = {channel}");
-    }
-    let (oem, aux) = access.oem;
-    if (oem, aux) != (0, 0) {
-        let _ = writeln!(text, "oem = {{ id = {oem}, aux = {aux} }}");
-    }
-    if let Some(guid) = &access.guid {
-        let _ = writeln!(text, "guid = \"{}\"", hex::encode_spaced(guid));
-    }
-    if let Some(id) = &access.device_id {
-        let firmware =
-            access.firmware().map(|version| format!(", firmware = \"{version}\"")).unwrap_or_default();
-        let _ = writeln!(
-            text,
-            "device-id = {{ id = 0x{:02X}, revision = {}{firmware}, manufacturer = {}, product = 0x{:04X} }}",
-            id.device_id,
-            id.revision,
-            id.manufacturer_id(),
-            id.product
-        );
-    }
+    plant
 }
 
-/// Writes states for a chassis status that differs in more than the power bit, or that was refused.
-fn states(text: &mut String, history: &PowerHistory, has_shapes: bool) {
-    let refusals = history.refusals();
-    if !has_shapes && refusals.is_empty() {
-        return;
-    }
-    let mut state = |name: &str, means: &str, seen: &str, source: &str| {
-        let _ = writeln!(
-            text,
-            "\n[[face.ipmi.state]]\nname = \"{name}\"\nmeans = \"{means}\"\n\
-             seen = [{{ command = \"get-chassis-status\", {seen} }}]\nsource = {}",
-            quoted(source)
-        );
+fn access(access: &BmcAccess) -> Table {
+    let users = [table! { "name" => "lab" }, table! { "name" => "", "privilege" => "user" }];
+    let (oem, aux) = access.oem;
+    let mut face = table! {
+        "versions" => list([access.v15.then_some("1.5"), access.v20.then_some("2.0")]),
+        "auth-types" => access.auth_types.clone().map(list),
+        "cipher-suites" => (!access.suites.is_empty()).then(|| list(access.suites.clone())),
+        "answers-cipher-suites" => access.answers_suites.filter(|answers| !answers),
+        "answers-ping" => (!access.answers_ping).then_some(false),
+        "per-message-auth" => (!access.per_message_auth).then_some(false),
+        "echoes-open-session-privilege" => access.echoes_privilege.then_some(true),
+        "users" => access.nameless_user.then(|| list(users)),
+        "channel" => access.channel.filter(|channel| *channel != 1),
+        "oem" => (access.oem != (0, 0)).then(|| braces! { "id" => oem, "aux" => aux }),
+        "guid" => access.guid.map(|guid| hex::encode_spaced(&guid)),
+        "device-id" => access.device_id.as_ref().map(|id| braces! {
+            "id" => hexadecimal(id.device_id),
+            "revision" => id.revision,
+            "firmware" => access.firmware(),
+            "manufacturer" => id.manufacturer_id(),
+            "product" => hexadecimal(id.product),
+        }),
     };
+    face.explain(
+        "users",
+        "The device says that it has a user without a name. What that user may do is not known.",
+    );
+    face
+}
+
+/// Returns states for a chassis status that differs in more than the power bit, or that was refused.
+fn states(history: &PowerHistory, has_shapes: bool) -> Vec<Table> {
+    let refusals = history.refusals();
+    let mut states = Vec::new();
+    if !has_shapes && refusals.is_empty() {
+        return states;
+    }
     for (power, bit) in [(Power::On, "01"), (Power::Off, "00")] {
         let (seen, source) = match history.shape(power) {
             Some((data, place)) if has_shapes => {
-                (format!("data = \"{}\"", hex::encode_spaced(data)), place.to_string())
+                (table! { "command" => STATUS, "data" => hex::encode_spaced(data) }, place.to_string())
             }
-            _ => (format!("mask = \"01\", data = \"{bit}\""), "IPMI 2.0, table 28-3".to_owned()),
+            _ => (
+                table! { "command" => STATUS, "mask" => "01", "data" => bit },
+                "IPMI 2.0, table 28-3".to_owned(),
+            ),
         };
-        state(&format!("power-{power}"), &power.to_string(), &seen, &source);
+        states.push(description::state(&format!("power-{power}"), power, seen, source));
     }
     for (code, place) in refusals {
-        let seen = format!("completion = 0x{code:02X}");
-        state(&format!("refused-{code:02x}"), "neither", &seen, &place.to_string());
+        let seen = table! { "command" => STATUS, "completion" => hexadecimal(code) };
+        states.push(description::state(&format!("refused-{code:02x}"), "neither", seen, place));
     }
-    if !has_shapes {
-        return;
-    }
+    states
+}
+
+/// Returns the rules that answer with the recorded chassis status of each power.
+fn shape_rules(history: &PowerHistory) -> Vec<Table> {
+    let mut rules = Vec::new();
     for power in [Power::On, Power::Off] {
         let Some((_, place)) = history.shape(power) else { continue };
-        let _ = writeln!(
-            text,
-            "\n[[face.ipmi.rule]]\non = {{ command = \"get-chassis-status\", while-power = \"{power}\" }}\n\
-             answer = {{ state = \"power-{power}\" }}\nsource = {}",
-            quoted(&place.to_string())
-        );
+        rules.push(table! {
+            "on" => braces! { "command" => STATUS, "while-power" => power },
+            "answer" => braces! { "state" => format!("power-{power}") },
+            "source" => place,
+        });
     }
+    rules
 }
 
 /// Returns whether the chassis status for on and that for off differ in more than the power bit. The bytes of

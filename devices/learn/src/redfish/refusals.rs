@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
-use crate::description::quoted;
+use toml_edit::Table;
+
 use crate::follow::DelayBounds;
 use crate::http::exchange::{HttpRecording, ParsedExchange};
 use crate::note::{Certainty, LearnNote};
 use crate::timing;
+use crate::values::{braces, in_braces, table};
 use fencelab_devices::{Power, PowerCommand, duration};
 
 /// The recorded orders of one kind.
@@ -31,37 +33,40 @@ struct Refusals<'a> {
 }
 
 impl<'a> OrderKind<'a> {
-    /// Returns the rules as TOML.
-    pub(super) fn rules(&self, notes: &mut Vec<LearnNote>) -> String {
+    /// Returns the entries of `face.redfish.rule`.
+    pub(super) fn rules(&self, notes: &mut Vec<LearnNote>) -> Vec<Table> {
         let Refusals { needless, early, window } = self.refusals();
-        let (goal, other) = (self.goal, self.goal.opposite());
+        let (key, goal, other) = (self.key, self.goal, self.goal.opposite());
         let time = duration::format(timing::value(&window));
         let conditions = [
-            (needless, format!("while-power = \"{goal}\""), format!("while the system is {goal}")),
+            (
+                needless,
+                table! { "request" => key, "while-power" => goal },
+                format!("while the system is {goal}"),
+            ),
             (
                 early,
-                format!("after = \"power-{other}\", for = \"{time}\""),
+                table! { "request" => key, "after" => format!("power-{other}"), "for" => &time },
                 format!(
                     "for {time} after the system has gone {other} (if it went {other} before a \
                      recording began, the time is counted from the start of that recording)"
                 ),
             ),
         ];
-        let mut text = String::new();
+        let mut rules = Vec::new();
         for (refusal, condition, when) in conditions {
             let Some(ParsedExchange { place, response, .. }) = refusal else { continue };
-            let (key, status) = (self.key, response.status);
+            let status = response.status;
             let note =
                 format!("the device refused power {key} with status {status}; the draft refuses it {when}");
             notes.push(LearnNote::new(Certainty::Likely, "orders", note).with_evidence([place]));
-            text += &format!(
-                "\n[[face.redfish.rule]]\non = {{ request = \"{key}\", {condition} }}\n\
-                 answer = {{ status = {status}, body = {} }}\nsource = {}\n",
-                quoted(&String::from_utf8_lossy(&response.body)),
-                quoted(&place.to_string())
-            );
+            rules.push(table! {
+                "on" => in_braces(condition),
+                "answer" => braces! { "status" => status, "body" => &*String::from_utf8_lossy(&response.body) },
+                "source" => place,
+            });
         }
-        text
+        rules
     }
 
     /// Returns the system that an exchange orders in this way.

@@ -1,13 +1,13 @@
 //! Checks an SNMP device against the recordings by sending every request again, in virtual time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_transcript::{EventKind, Side, Transcript};
 use fencelab_wire::snmp::{Binding, Oid, Pdu, PduKind, Value, Version};
 
+use crate::description::Description;
 use crate::device::{EvidenceCheck, NamedTranscript};
 use crate::difference::AnswerDifference;
 use crate::error::LearnError;
@@ -23,9 +23,11 @@ use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device, Power};
 
 /// Loads a description that names no files, with the recorded objects.
-pub(crate) fn spec(bare: &str, entries: &[Binding]) -> Result<Arc<DeviceSpec>, LearnError> {
-    let file = Path::new("device.toml");
-    let parsed = DeviceSpec::parse(file, bare, Path::new(".")).map_err(LearnError::Broken)?;
+pub(crate) fn spec(
+    description: &Description<'_>,
+    entries: &[Binding],
+) -> Result<Arc<DeviceSpec>, LearnError> {
+    let parsed = description.load()?;
     let mut spec = DeviceSpec::clone(&parsed);
     // The recorded objects are not in a file yet. They get the precedence that the file would have, above the
     // built-in objects.

@@ -1,14 +1,14 @@
-//! Writes a learnt SNMP device as a `device.toml` and a table of recorded objects.
+//! Writes a learnt SNMP device as a `device.toml`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use fencelab_wire::snmp::{Binding, Oid, Value, walk};
+use fencelab_devices::Power;
+use fencelab_wire::snmp::{Binding, Oid, Value};
+use toml_edit::{Item, Table};
 
-use crate::description;
-use crate::description::quoted;
+use crate::description::{self, Description};
 use crate::device::{LearnOptions, NamedTranscript, RECORDED};
-use crate::escape::escape_controls;
 use crate::follow::OrderEffect;
 use crate::note::Certainty;
 use crate::snmp::index::{PlugName, TemplateArc};
@@ -16,277 +16,201 @@ use crate::snmp::model::{ControlObject, ControlReadback, FieldLocation, SnmpMode
 use crate::snmp::read::{SnmpEvidence, SnmpLogins, code};
 use crate::story::EvidenceLine;
 use crate::timing;
-use fencelab_devices::Power;
-use fencelab_devices::duration;
-
-/// The texts of an SNMP device's draft.
-pub(crate) struct SnmpDraft {
-    pub(crate) toml: String,
-    /// The description without the names of files, which do not exist yet.
-    pub(crate) bare: String,
-    pub(crate) recorded: String,
-    pub(crate) entries: Vec<Binding>,
-}
-
-pub(crate) fn write(
-    read: &SnmpEvidence,
-    found: &SnmpModel,
-    transcripts: &[NamedTranscript],
-    options: &LearnOptions,
-) -> SnmpDraft {
-    let entries = first_values(read);
-    let writer = SnmpWriter { read, found, transcripts, options };
-    SnmpDraft {
-        toml: writer.text(true),
-        bare: writer.text(false),
-        recorded: walk::to_snmprec(&entries),
-        entries,
-    }
-}
+use crate::values::{IntoItem, TableEdits, braces, in_braces, list, remarked, table};
 
 /// The most characters in the name of a state.
 const STATE_NAME_MAX: usize = 60;
 
-/// A further value of the status object, which becomes a `[[face.snmp.state]]`.
-struct DraftState<'a> {
-    name: String,
-    means: &'static str,
-    code: &'a str,
-    place: &'a EvidenceLine,
+pub(crate) fn write<'a>(
+    read: &SnmpEvidence,
+    found: &SnmpModel,
+    transcripts: &'a [NamedTranscript],
+    options: &LearnOptions,
+) -> Description<'a> {
+    let writer = SnmpWriter { read, found };
+    let mut face = face(&read.access);
+    face.set("object", writer.objects());
+    face.set("state", writer.states());
+    let device = description::device(transcripts, options, None);
+    Description { transcripts, device, plant: writer.plant(), face: ("snmp", face) }
 }
 
 /// The writer of an SNMP device's draft.
 struct SnmpWriter<'a> {
     read: &'a SnmpEvidence,
     found: &'a SnmpModel,
-    transcripts: &'a [NamedTranscript],
-    options: &'a LearnOptions,
 }
 
 impl SnmpWriter<'_> {
-    fn text(&self, names_files: bool) -> String {
-        let mut text = description::head(self.transcripts);
-        description::device(&mut text, self.transcripts, self.options, names_files, None);
-        text.push_str("\n[plant]\n");
-        self.plant(&mut text);
-        text.push_str("\n[face.snmp]\n");
-        text += &access(&self.read.access);
-        if names_files {
-            let _ = writeln!(text, "answers = [{}]", quoted(RECORDED));
-        }
-        self.objects(&mut text);
-        self.states(&mut text);
-        text
-    }
-
-    fn plant(&self, text: &mut String) {
+    fn plant(&self) -> Table {
         let plugs = &self.found.plugs;
+        let mut plant = table! {
+            "plugs" => match as_range(plugs, &self.found.name) {
+                Some((name, power)) => braces! {
+                    "count" => u32::try_from(plugs.len()).ok(),
+                    "name" => (name != "{plug}").then_some(&name),
+                    "power" => power,
+                },
+                None => description::plugs(plugs.iter().map(|plug| (&plug.name, plug.power))),
+            },
+        };
         if plugs.iter().any(|plug| !plug.is_power_reported) {
-            text.push_str("# unknown: the state of some plugs was never queried, so they start on.\n");
+            plant.explain("plugs", "unknown: the state of some plugs was never queried, so they start on.");
         }
-        match as_range(plugs, &self.found.name) {
-            Some((name, power)) => {
-                let name =
-                    if name == "{plug}" { String::new() } else { format!(", name = {}", quoted(&name)) };
-                let _ = writeln!(text, "plugs = {{ count = {}{name}, power = \"{power}\" }}", plugs.len());
-            }
-            None => {
-                text.push_str("plugs = [\n");
-                for plug in plugs {
-                    let _ = writeln!(
-                        text,
-                        "    {{ name = {}, power = \"{}\" }},",
-                        quoted(&plug.name),
-                        plug.power
-                    );
-                }
-                text.push_str("]\n");
-            }
-        }
-        let mut parts = Vec::new();
         for (power, found) in [(Power::Off, &self.found.off), (Power::On, &self.found.on)] {
-            let (_, sentence) = timing::sentence(timing::switching(power), &found.delay);
-            let _ = writeln!(text, "# {}.", escape_controls(&sentence));
-            parts.push(format!("{power} = \"{}\"", duration::format(timing::value(&found.delay))));
+            timing::add_delay(&mut plant, &power.to_string(), timing::switching(power), &found.delay);
         }
-        let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
+        plant
     }
 
-    fn objects(&self, text: &mut String) {
+    fn objects(&self) -> Vec<Table> {
         let control = &self.found.control;
+        let mut objects = Vec::new();
         for (number, status) in (1..).zip(&self.found.status) {
             let name = if number == 1 { "status".to_owned() } else { format!("status-{number}") };
             let as_control = (status.location == control.location).then_some(control);
-            self.status(text, &name, status, as_control, number == 1);
+            objects.push(self.status(&name, status, as_control, number == 1));
         }
         if !self.found.status.iter().any(|status| status.location == control.location) {
-            self.control(text, control);
+            objects.push(self.control(control));
         }
         if let Some((column, labels)) = &self.found.labels {
-            let _ = writeln!(text, "\n[[face.snmp.object]]\nname = \"label\"\noid = \"{column}.{{plug}}\"");
-            let _ = writeln!(text, "names = [{}]", description::list(labels.iter().map(String::as_str)));
+            objects.push(
+                table! { "name" => "label", "oid" => format!("{column}.{{plug}}"), "names" => list(labels) },
+            );
         }
-        self.writable(text);
+        objects.extend(self.writable());
+        objects
     }
 
-    /// Writes the keys that every object has, and returns the name of its type.
-    fn head(
+    /// Returns the keys that every object has.
+    fn object(
         &self,
-        text: &mut String,
         name: &str,
         location: &FieldLocation,
         doubt: &str,
-        places: &[EvidenceLine],
-    ) -> &'static str {
-        text.push_str("\n[[face.snmp.object]]");
-        if !doubt.is_empty() {
-            let _ = write!(text, " # likely: {}", escape_controls(doubt));
-        }
-        let object = if location.parted {
+        source: Option<&EvidenceLine>,
+    ) -> Table {
+        let oid = if location.parted {
             TemplateArc::format_arcs(location.template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs))
         } else {
             location.template.text(self.is_plain())
         };
-        let kind = self.kind(location);
-        let _ = writeln!(text, "\nname = {}\noid = {}\ntype = \"{kind}\"", quoted(name), quoted(&object));
-        if location.template.first_place().is_none()
-            && let Some(plug) = self.found.plugs.first()
-        {
-            let _ = writeln!(text, "plugs = [{}]", quoted(&plug.name));
-        }
-        if let Some(place) = places.first() {
-            let _ = writeln!(text, "source = {}", quoted(&place.to_string()));
-        }
-        kind
+        let only_plug = self.found.plugs.first().filter(|_| location.template.first_place().is_none());
+        let object = table! {
+            "name" => name,
+            "oid" => oid,
+            "type" => self.kind(location),
+            "plugs" => only_plug.map(|plug| list([&plug.name])),
+            "source" => source,
+        };
+        if doubt.is_empty() { object } else { remarked(&format!("likely: {doubt}"), object) }
     }
 
     fn status(
         &self,
-        text: &mut String,
         name: &str,
         status: &StatusObject,
         control: Option<&ControlObject>,
         is_main_status: bool,
-    ) {
+    ) -> Table {
         let doubt = if status.certainty == Certainty::Certain { "" } else { status.doubt.as_str() };
-        let kind = self.head(text, name, &status.location, doubt, &status.places);
+        let mut object = self.object(name, &status.location, doubt, status.places.first());
         if status.location.parted {
             let base = self.found.plugs.first().and_then(|plug| status.location.field(&plug.numbers));
-            let separator = base.and_then(|field| self.read.separators.get(&field.object).cloned());
-            let _ = writeln!(
-                text,
-                "each = {{ on = {}, off = {}, separator = {} }}",
-                quoted(&status.on),
-                quoted(&status.off),
-                quoted(separator.as_deref().unwrap_or(","))
-            );
-            if control.is_some() {
-                text.push_str("writable = true\n");
-            }
-            return;
+            let separator = base.and_then(|field| self.read.separators.get(&field.object));
+            let separator = separator.map_or(",", String::as_str);
+            object
+                .set("each", braces! { "on" => &status.on, "off" => &status.off, "separator" => separator });
+            object.set("writable", control.map(|_| true));
+            return object;
         }
-        let mut shows = format!("on = {}, off = {}", literal(kind, &status.on), literal(kind, &status.off));
+
+        let kind = self.kind(&status.location);
+        let mut shows = table! { "on" => literal(kind, &status.on), "off" => literal(kind, &status.off) };
         for (key, timing) in [("turning-on", &self.found.on), ("turning-off", &self.found.off)] {
-            if is_main_status
-                && let Some(code) = &timing.transient_value
-                && fits(kind, code)
-            {
-                let _ = write!(shows, ", {key} = {}", literal(kind, code));
-            }
+            let code = timing.transient_value.as_ref().filter(|code| is_main_status && fits(kind, code));
+            shows.set(key, code.map(|code| literal(kind, code)));
         }
-        let _ = writeln!(text, "shows = {{ {shows} }}");
+        object.set("shows", in_braces(shows));
         if let Some(control) = control {
-            orders(text, kind, control);
+            add_orders(&mut object, kind, control);
         }
+        object
     }
 
-    fn control(&self, text: &mut String, control: &ControlObject) {
-        let places: Vec<EvidenceLine> =
-            control.orders.values().flatten().map(|(_, place)| place.clone()).collect();
-        let kind = self.head(text, "control", &control.location, &control.doubt, &places);
-        match &control.value {
-            Some(ControlReadback::Same(code)) => {
-                text.push_str("# likely: the object always had this value when it was read.\n");
-                let _ = writeln!(text, "value = {}", literal(kind, code));
-            }
-            Some(ControlReadback::Last) => {
-                text.push_str(
-                    "# The recordings do not show what a read returns, so the \
-                    draft returns the last power command.\n",
-                );
-            }
-            None => {}
+    fn control(&self, control: &ControlObject) -> Table {
+        let source = control.orders.values().flatten().map(|(_, place)| place).next();
+        let mut object = self.object("control", &control.location, &control.doubt, source);
+        let kind = self.kind(&control.location);
+        if let Some(ControlReadback::Same(code)) = &control.value {
+            object.set("value", literal(kind, code));
+            object.explain("value", "likely: the object always had this value when it was read.");
         }
-        orders(text, kind, control);
+        add_orders(&mut object, kind, control);
+        if matches!(control.value, Some(ControlReadback::Last)) {
+            let comment = "The recordings do not show what a read returns, so the draft returns the last power command.";
+            object.explain("orders", comment);
+        }
+        object
     }
 
-    /// Writes the objects that were written to and belong to no plug.
-    fn writable(&self, text: &mut String) {
+    /// Returns the objects that were written to and belong to no plug.
+    fn writable(&self) -> Vec<Table> {
         let locations =
             || self.found.status.iter().map(|status| &status.location).chain([&self.found.control.location]);
         let described: BTreeSet<Oid> = (self.found.plugs.iter())
             .flat_map(|plug| locations().filter_map(|location| Some(location.field(&plug.numbers)?.object)))
             .collect();
-        for (object, written) in &self.read.written {
-            let is_described = described.contains(object);
-            let first = self.read.table.objects.get(object).map_or(written, |seen| &seen.first);
-            let kind = type_name(first);
-            let value = code(first);
-            if is_described || kind == "hex" || value.contains(['{', '}']) {
+        let mut objects = Vec::new();
+        for (oid, written) in &self.read.written {
+            let first = self.read.table.objects.get(oid).map_or(written, |seen| &seen.first);
+            let (kind, value) = (type_name(first), code(first));
+            if described.contains(oid) || kind == "hex" || value.contains(['{', '}']) {
                 continue;
             }
-            let _ = writeln!(
-                text,
-                "\n[[face.snmp.object]] # likely: it was written once, and keeps what is written\noid = {}\ntype = \"{kind}\"\nvalue = {}\nwritable = true",
-                quoted(&object.to_string()),
-                literal(kind, &value)
-            );
+            objects.push(remarked(
+                "likely: it was written once, and keeps what is written",
+                table! { "oid" => oid.to_string(), "type" => kind, "value" => literal(kind, &value), "writable" => true },
+            ));
         }
+        objects
     }
 
-    fn states(&self, text: &mut String) {
-        let Some(status) = self.found.status.first().filter(|status| !status.location.parted) else { return };
+    /// Returns the values of the status object, if it has more than one for on and one for off.
+    fn states(&self) -> Vec<Table> {
+        let Some(status) = self.found.status.first().filter(|status| !status.location.parted) else {
+            return Vec::new();
+        };
         let kind = self.kind(&status.location);
-        let mut states: Vec<DraftState<'_>> = Vec::new();
-        let mut known = BTreeSet::new();
+        let also = status.also.iter().map(|(code, power, place)| (code, Some(*power), place));
+        let neither = self.found.neither.iter().map(|(code, place)| (code, None, place));
         // A value of another type than the object's is not a state. It was damaged in transit.
-        for (code, power, place) in status.also.iter().filter(|(code, ..)| fits(kind, code)) {
-            let means = if *power == Power::On { "on" } else { "off" };
-            states.push(DraftState { name: format!("{power}-{code}"), means, code, place });
+        let further = Vec::from_iter(also.chain(neither).filter(|(code, ..)| fits(kind, code)));
+        if further.is_empty() {
+            return Vec::new();
         }
-        for (code, place) in self.found.neither.iter().filter(|(code, _)| fits(kind, code)) {
-            states.push(DraftState { name: format!("seen-{code}"), means: "neither", code, place });
-        }
-        if states.is_empty() {
-            return;
-        }
+
         let source = status.places.first().map(ToString::to_string).unwrap_or_default();
-        for (name, code) in [("on", &status.on), ("off", &status.off)] {
-            let _ = writeln!(
-                text,
-                "\n[[face.snmp.state]]\nname = \"power-{name}\"\nmeans = \"{name}\"\nseen = [{{ object = \"status\", value = {} }}]\nsource = {}",
-                literal(kind, code),
-                quoted(&source)
-            );
-        }
-        for DraftState { name, means, code, place } in states {
-            let name: String = name
-                .chars()
-                .filter(|c| !"()@,+\"".contains(*c) && !c.is_control())
-                .take(STATE_NAME_MAX)
-                .collect();
+        let mut states = vec![
+            description::state("power-on", Power::On, seen(kind, &status.on), &source),
+            description::state("power-off", Power::Off, seen(kind, &status.off), &source),
+        ];
+        let mut known = BTreeSet::new();
+        for (code, power, place) in further {
+            let name = state_name(power, code);
             if !known.insert(name.clone()) {
                 continue;
             }
-            let comment = if means == "neither" { " # seen, but what it means is unknown" } else { "" };
-            let _ = writeln!(
-                text,
-                "\n[[face.snmp.state]]{comment}\nname = {}\nmeans = \"{means}\"\nseen = [{{ object = \"status\", value = {} }}]\nsource = {}",
-                quoted(name.trim()),
-                literal(kind, code),
-                quoted(&place.to_string())
-            );
+            states.push(match power {
+                Some(power) => description::state(name.trim(), power, seen(kind, code), place),
+                None => remarked(
+                    "seen, but what it means is unknown",
+                    description::state(name.trim(), "neither", seen(kind, code), place),
+                ),
+            });
         }
+        states
     }
 
     /// Returns whether the name of each plug is one number.
@@ -309,59 +233,53 @@ pub(crate) fn first_values(read: &SnmpEvidence) -> Vec<Binding> {
     objects.map(|(object, seen)| Binding { object: object.clone(), value: seen.first.clone() }).collect()
 }
 
-/// Returns the keys of the face for its versions and logins.
-pub(crate) fn access(access: &SnmpLogins) -> String {
-    let mut text = String::new();
+fn seen(kind: &str, code: &str) -> Table {
+    table! { "object" => "status", "value" => literal(kind, code) }
+}
+
+fn state_name(power: Option<Power>, code: &str) -> String {
+    let name = power.map_or_else(|| format!("seen-{code}"), |power| format!("{power}-{code}"));
+    name.chars().filter(|c| !"()@,+\"".contains(*c) && !c.is_control()).take(STATE_NAME_MAX).collect()
+}
+
+/// Returns the keys of the face for its recorded objects, its versions and its logins.
+fn face(access: &SnmpLogins) -> Table {
+    let mut face = table! { "answers" => list([RECORDED]) };
     if !access.versions.is_empty() {
-        let seen =
-            escape_controls(&access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
-        let _ = writeln!(
-            text,
-            "# Versions that were seen: {seen}. Whether the device speaks others is not known."
-        );
+        let seen = Vec::from_iter(access.versions.iter().map(String::as_str)).join(", ");
+        let comment =
+            format!("Versions that were seen: {seen}. Whether the device speaks others is not known.");
+        face.explain("answers", &comment);
     }
+
     // A community that never wrote anything may be read-only. Its name is masked in the recording.
-    let read_only_count = access.communities.values().filter(|wrote| !**wrote).count();
-    let has_reader = access.communities.len() > 1 && read_only_count > 0;
+    let has_reader = access.communities.len() > 1 && access.communities.values().any(|wrote| !wrote);
+    let public = table! { "name" => "public", "access" => if has_reader { "read" } else { "write" } };
     if access.is_built_in && !access.communities.is_empty() {
-        let public = if has_reader { "read" } else { "write" };
-        text.push_str(
-            "# The agent was given no community, so the draft also accepts `public` and `private`.\n",
-        );
-        let _ = writeln!(
-            text,
-            "communities = [{{ name = \"lab\" }}, {{ name = \"private\", access = \"write\" }}, \
-             {{ name = \"public\", access = \"{public}\" }}]"
-        );
+        let private = table! { "name" => "private", "access" => "write" };
+        face.set("communities", list([table! { "name" => "lab" }, private, public]));
+        let comment = "The agent was given no community, so the draft also accepts `public` and `private`.";
+        face.explain("communities", comment);
     } else if has_reader {
-        text.push_str(
-            "# likely: one of the communities was only used for \
-             reading, so the draft makes it read-only.\n",
-        );
-        text.push_str("communities = [{ name = \"lab\", access = \"write\" }, { name = \"public\", access = \"read\" }]\n");
+        face.set("communities", list([table! { "name" => "lab", "access" => "write" }, public]));
+        let comment =
+            "likely: one of the communities was only used for reading, so the draft makes it read-only.";
+        face.explain("communities", comment);
     }
-    if !access.users.is_empty() {
-        let users: Vec<String> = access
-            .users
-            .iter()
-            .map(|(name, auth, privacy)| {
+
+    if let Some((first_user, ..)) = access.users.first() {
+        let users = access.users.iter().map(|(name, auth, privacy)| {
+            table! {
                 // The first user becomes the lab's own user, whatever its recorded name.
-                let is_first_user = access.users.first().is_some_and(|(first, ..)| first == name);
-                let name = if is_first_user { "lab" } else { name };
-                let part = |key: &str, value: &Option<String>| {
-                    value
-                        .as_ref()
-                        .filter(|value| *value != "none")
-                        .map(|value| format!(", {key} = {}", quoted(value)))
-                };
-                let parts =
-                    [part("auth", auth), part("privacy", privacy)].into_iter().flatten().collect::<String>();
-                format!("{{ name = {}{parts}, access = \"write\" }}", quoted(name))
-            })
-            .collect();
-        let _ = writeln!(text, "users = [{}]", users.join(", "));
+                "name" => if name == first_user { "lab" } else { name },
+                "auth" => auth.as_ref().filter(|auth| *auth != "none"),
+                "privacy" => privacy.as_ref().filter(|privacy| *privacy != "none"),
+                "access" => "write",
+            }
+        });
+        face.set("users", list(users));
     }
-    text
+    face
 }
 
 /// Returns the name pattern and the power of the plugs, if they are numbered from 1 and all alike.
@@ -387,31 +305,26 @@ fn as_range(plugs: &[SnmpPlug], name: &PlugName) -> Option<(String, Power)> {
     (!name.around.iter().any(|around| around.contains(['{', '}']))).then_some((text, power))
 }
 
-fn orders(text: &mut String, kind: &str, control: &ControlObject) {
-    let mut parts = Vec::new();
+fn add_orders(object: &mut Table, kind: &str, control: &ControlObject) {
+    let mut orders = Table::new();
     for effect in [OrderEffect::On, OrderEffect::Off, OrderEffect::Cycle] {
-        let Some(codes) = control.orders.get(&effect) else { continue };
-        let codes: Vec<String> = codes.iter().map(|(code, _)| literal(kind, code)).collect();
-        let codes = match codes.as_slice() {
-            [code] => code.clone(),
-            codes => format!("[{}]", codes.join(", ")),
-        };
-        parts.push(format!("{} = {codes}", effect.name()));
-    }
-    for effect in [OrderEffect::On, OrderEffect::Off] {
-        if !control.orders.contains_key(&effect) {
-            let _ = writeln!(text, "# No {} was recorded.", effect.name());
+        match control.orders.get(&effect).map(Vec::as_slice) {
+            Some([(code, _)]) => orders.set(effect.name(), literal(kind, code)),
+            Some(codes) => orders.set(effect.name(), list(codes.iter().map(|(code, _)| literal(kind, code)))),
+            None => {}
         }
     }
-    let _ = writeln!(text, "orders = {{ {} }}", parts.join(", "));
+    object.set("orders", in_braces(orders));
+    for effect in [OrderEffect::On, OrderEffect::Off] {
+        if !control.orders.contains_key(&effect) {
+            object.explain("orders", &format!("No {} was recorded.", effect.name()));
+        }
+    }
+
     if !control.accepts.is_empty() {
         let taken = control.accepts.iter().filter(|(code, _)| fits(kind, code));
-        let codes: Vec<String> = taken.map(|(code, _)| literal(kind, code)).collect();
-        let _ = writeln!(
-            text,
-            "# The device accepted these values, but their effect is unknown.\naccepts = [{}]",
-            codes.join(", ")
-        );
+        object.set("accepts", list(taken.map(|(code, _)| literal(kind, code))));
+        object.explain("accepts", "The device accepted these values, but their effect is unknown.");
     }
 }
 
@@ -444,11 +357,9 @@ fn fits(kind: &str, code: &str) -> bool {
     }
 }
 
-pub(crate) fn literal(kind: &str, code: &str) -> String {
-    match kind {
-        "integer" | "counter" | "gauge" | "ticks" | "counter64" if code.parse::<i64>().is_ok() => {
-            code.to_owned()
-        }
-        _ => quoted(code),
+fn literal(kind: &str, code: &str) -> Item {
+    match (kind, code.parse::<i64>()) {
+        ("integer" | "counter" | "gauge" | "ticks" | "counter64", Ok(number)) => number.into(),
+        _ => code.into_item(),
     }
 }

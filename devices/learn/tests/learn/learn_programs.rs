@@ -43,7 +43,7 @@ fn a_list_gives_the_plugs_and_a_transitional_state_is_kept() {
     let plugs = learned.spec.plant.plugs.iter().map(|(name, power)| format!("{name} {power}"));
     assert_eq!(Vec::from_iter(plugs), ["db on", "mail off", "web on"]);
     assert!(
-        learned.toml.contains("stopping") && learned.toml.contains(r#"delay.off = "1500ms""#),
+        learned.toml.contains("stopping") && learned.toml.contains(r#"delay = { off = "1500ms""#),
         "{}",
         learned.toml
     );

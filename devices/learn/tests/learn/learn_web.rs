@@ -229,7 +229,7 @@ fn learn_between(list: &str, requests: &[&str]) -> Result<LearnedDevice, LearnEr
 }
 
 fn is_harmless(learned: &LearnedDevice, path: &str) -> bool {
-    let table = learned.toml.split("\n\n").find(|table| table.contains(&format!("match = 'GET {path}")));
+    let table = learned.toml.split("\n\n").find(|table| table.contains(&format!("match = \"GET {path}")));
     !table.unwrap().contains("harmless = false")
 }
 

@@ -106,6 +106,6 @@ pub(super) fn device_toml(
         given_or_recorded(&identity.vendor, "Manufacturer"),
         given_or_recorded(&identity.model, "Model"),
         sources.join(", "),
-        resources.tables(""),
+        resources.tables(),
     )
 }

@@ -197,16 +197,15 @@ impl RedfishResources {
         format!("{{\n{}\n}}\n", self.tree.iter().map(line).collect::<Vec<_>>().join(",\n"))
     }
 
-    /// Returns the tables `[plant]` and `[face.redfish]` of the description. `plant` holds further lines for
-    /// the first.
+    /// Returns the tables `[plant]` and `[face.redfish]` of the description.
     #[must_use]
-    pub fn tables(&self, plant: &str) -> String {
+    pub fn tables(&self) -> String {
         let mut text = String::from("\n[plant]\nplugs = [\n");
         for plug in &self.plugs {
             let power = self.tree.get(&plug.address).and_then(shown_power).unwrap_or(Power::On);
             let _ = writeln!(text, "  {{ name = {}, power = \"{power}\" }},", quoted(&plug.name));
         }
-        let _ = write!(text, "]\n{plant}\n[face.redfish]\nresources = {}\n", quoted(Self::FILE));
+        let _ = write!(text, "]\n\n[face.redfish]\nresources = {}\n", quoted(Self::FILE));
         for plug in self.plugs.iter().filter(|plug| plug.address != format!("{SYSTEMS}/{}", plug.name)) {
             let _ = writeln!(text, "addresses.{} = {}", quoted(&plug.name), quoted(&plug.address));
         }

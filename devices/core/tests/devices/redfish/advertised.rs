@@ -54,8 +54,7 @@ fn recording(resources: Vec<(String, &str, Value)>) -> RedfishResources {
 fn imported(recording: &RedfishResources, keys: &str) -> Arc<DeviceSpec> {
     let folder = tempfile::tempdir().unwrap();
     let head = "format = '1.0'\n[device]\nvendor = 'v'\nmodel = 'm'\nprovenance = { kind = 'imported', from = ['a test'] }";
-    std::fs::write(folder.path().join("device.toml"), format!("{head}{}{keys}", recording.tables("")))
-        .unwrap();
+    std::fs::write(folder.path().join("device.toml"), format!("{head}{}{keys}", recording.tables())).unwrap();
     std::fs::write(folder.path().join(RedfishResources::FILE), recording.file()).unwrap();
     DeviceSpec::load(folder.path()).unwrap()
 }
