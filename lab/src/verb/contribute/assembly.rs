@@ -12,7 +12,7 @@ use fencelab_learn::verify::{
 use fencelab_learn::{LearnOptions, NamedTranscript};
 use fencelab_recorder::anonymize::CleanDocuments;
 use fencelab_transcript::DeviceIdentity;
-use toml::Value;
+use toml_edit::{InlineTable, Value};
 
 use super::description::{self, DeviceList};
 use super::drafting;
@@ -178,7 +178,7 @@ impl AssembledDevice {
         };
         entries.push((DeviceList::Sources, origin.into()));
         for (list, entry) in entries {
-            description::append(&mut text, list, &entry).or_exit(ExitKind::Input)?;
+            description::append(&mut text, list, entry).or_exit(ExitKind::Input)?;
         }
         device.write(folder, &text)?;
         Ok(device)
@@ -327,12 +327,9 @@ fn entry(source: &SourceRecording, fit: &Verification, unit: &str) -> Option<(De
         return Some((DeviceList::Evidence, name.into()));
     }
     let credit = source.credit.as_ref().map(|credit| format!(" ({credit})")).unwrap_or_default();
-    let mut check = toml::Table::from_iter([(
-        "source".to_owned(),
-        format!("{name} in this folder: {unit}{credit}").into(),
-    )]);
+    let mut check = InlineTable::from_iter([("source", format!("{name} in this folder: {unit}{credit}"))]);
     if let Some(variant) = &fit.shape.variant {
-        check.insert("variant".to_owned(), variant.clone().into());
+        check.insert("variant", variant.into());
     }
     Some((DeviceList::Checked, check.into()))
 }

@@ -1,8 +1,8 @@
 //! Edits the identity and the lists of a `device.toml`, and leaves its comments and its layout as they are.
 
+use anyhow::{Context as _, bail};
 use fencelab_transcript::DeviceIdentity;
-use serde::Deserialize;
-use toml::{Spanned, Value};
+use toml_edit::{Array, DocumentMut, Item, Value};
 
 /// A list of the table `[device]`.
 #[derive(Clone, Copy)]
@@ -13,44 +13,34 @@ pub(super) enum DeviceList {
     Sources,
 }
 
-type SpannedList = Spanned<Vec<Spanned<Value>>>;
-
-#[derive(Deserialize)]
-struct DescriptionPlaces {
-    device: DevicePlaces,
+impl DeviceList {
+    fn path(self) -> &'static [&'static str] {
+        match self {
+            Self::Evidence => &["device", "evidence"],
+            Self::Checked => &["device", "checked"],
+            Self::Sources => &["device", "provenance", "from"],
+        }
+    }
 }
 
-#[derive(Deserialize)]
-struct DevicePlaces {
-    vendor: Spanned<String>,
-    model: Spanned<String>,
-    firmware: Option<Spanned<String>>,
-    evidence: Option<SpannedList>,
-    checked: Option<SpannedList>,
-    provenance: ProvenancePlaces,
-}
-
-#[derive(Deserialize)]
-struct ProvenancePlaces {
-    from: SpannedList,
+/// Returns the value of a key, which is made if it is missing.
+fn entry<'a>(document: &'a mut DocumentMut, path: &[&str]) -> anyhow::Result<&'a mut Item> {
+    let found = path.iter().try_fold(document.as_item_mut(), Item::get_mut);
+    found.with_context(|| format!("device.toml has no table for `{}`", path.join(".")))
 }
 
 /// Replaces the vendor and the model, and the firmware if it is known.
-pub(super) fn set_identity(text: &mut String, identity: &DeviceIdentity) -> Result<(), toml::de::Error> {
-    let device = toml::from_str::<DescriptionPlaces>(text)?.device;
-    let mut model = Value::from(identity.model.as_str()).to_string();
-    let mut changes = vec![(device.vendor.span(), Value::from(identity.vendor.as_str()).to_string())];
-    match (identity.firmware.as_deref().map(Value::from), device.firmware) {
-        (Some(new), Some(old)) => changes.push((old.span(), new.to_string())),
-        (Some(new), None) => model += &format!("\nfirmware   = {new}"),
-        (None, _) => {}
+pub(super) fn set_identity(text: &mut String, identity: &DeviceIdentity) -> anyhow::Result<()> {
+    let mut document: DocumentMut = text.parse()?;
+    let firmware = identity.firmware.as_ref().map(|firmware| ("firmware", firmware));
+    for (key, name) in [("vendor", &identity.vendor), ("model", &identity.model)].into_iter().chain(firmware)
+    {
+        let old = entry(&mut document, &["device", key])?;
+        let mut new = Value::from(name);
+        *new.decor_mut() = old.as_value().map(Value::decor).cloned().unwrap_or_default();
+        *old = new.into();
     }
-    changes.push((device.model.span(), model));
-
-    changes.sort_by_key(|(place, _)| place.start);
-    for (place, value) in changes.into_iter().rev() {
-        text.replace_range(place, &value);
-    }
+    *text = document.to_string();
     Ok(())
 }
 
@@ -69,32 +59,29 @@ pub(super) fn with_plain_dashes(text: &str) -> String {
 }
 
 /// Appends an entry to a list, which is made if it is missing.
-pub(super) fn append(text: &mut String, list: DeviceList, entry: &Value) -> Result<(), toml::de::Error> {
-    let device = toml::from_str::<DescriptionPlaces>(text)?.device;
-    let (key, places) = match list {
-        DeviceList::Evidence => ("evidence", device.evidence),
-        DeviceList::Checked => ("checked", device.checked),
-        DeviceList::Sources => ("from", Some(device.provenance.from)),
-    };
-    match places.as_ref().map(|list| (list.span().start, list.get_ref().last())) {
-        // The list is written as an array of tables.
-        Some((start, _)) if text[start..].starts_with("[[device.") => {
-            *text += &format!("\n[[device.{key}]]\n{}", entry.as_table().cloned().unwrap_or_default())
-        }
-        Some((start, Some(last))) => {
-            let gap = if text[start..last.span().start].contains('\n') { "\n  " } else { " " };
-            text.insert_str(last.span().end, &format!(",{gap}{entry}"));
-        }
-        // The list is empty, so the entry goes after its opening bracket.
-        Some((start, None)) => text.insert_str(start + 1, &entry.to_string()),
-        // A missing list is added below the line of the model.
-        None => {
-            let end = device.model.span().end;
-            let line_end = text[end..].find('\n').map_or(text.len(), |length| end + length);
-            text.insert_str(line_end, &format!("\n{key:10} = [{entry}]"));
-        }
+pub(super) fn append(text: &mut String, list: DeviceList, new: Value) -> anyhow::Result<()> {
+    let mut document: DocumentMut = text.parse()?;
+    match (entry(&mut document, list.path())?.or_insert(Array::new().into()), new) {
+        (Item::ArrayOfTables(tables), Value::InlineTable(table)) => tables.push(table.into_table()),
+        (Item::Value(Value::Array(entries)), new) => push_alike(entries, new),
+        _ => bail!("`{}` in device.toml is not a list", list.path().join(".")),
     }
+    *text = document.to_string();
     Ok(())
+}
+
+/// Appends an entry, on a line of its own if the others have theirs.
+fn push_alike(entries: &mut Array, mut new: Value) {
+    let is_in_lines = entries
+        .iter()
+        .any(|it| it.decor().prefix().and_then(|gap| gap.as_str()).is_some_and(|gap| gap.contains('\n')));
+    if let Some(last) = entries.iter_mut().last() {
+        // What stands before the closing bracket stays there.
+        let end = last.decor().suffix().cloned().unwrap_or_default();
+        last.decor_mut().set_suffix("");
+        new = new.decorated(if is_in_lines { "\n  " } else { " " }, end);
+    }
+    entries.push_formatted(new);
 }
 
 #[cfg(test)]
@@ -114,9 +101,9 @@ mod tests {
         for (list, entry) in
             [(DeviceList::Evidence, "1"), (DeviceList::Evidence, "2"), (DeviceList::Sources, "b")]
         {
-            append(&mut text, list, &entry.into()).unwrap();
+            append(&mut text, list, entry.into()).unwrap();
         }
-        let expected = "[device]\nvendor = \"A\"\nmodel = \"P8\" # or P9\nevidence   = [\"1\", \"2\"]\nprovenance = { from = [\n  \"a\",\n  \"b\", # ]\n] }\n";
+        let expected = "[device]\nvendor = \"A\"\nmodel = \"P8\" # or P9\nprovenance = { from = [\n  \"a\",\n  \"b\", # ]\n] }\nevidence = [\"1\", \"2\"]\n";
         assert_eq!(text, expected);
     }
 }
