@@ -59,7 +59,7 @@ fn a_walk_becomes_a_clean_folder_that_is_never_overwritten() {
     // The new device is in the corpus now, so the next recording of that model is its evidence.
     contribute(folder.path(), &["customer.snmprec", "--corpus", ".", "-o", "second", "--keep", "payroll"], 0);
     let text = published(&folder.path().join("second"));
-    assert!(text.contains("evidence   = [\"2-walk.jsonl\"]") && text.contains("payroll"), "{text}");
+    assert!(text.contains("evidence = [\"2-walk.jsonl\"]") && text.contains("payroll"), "{text}");
 }
 
 #[test]
