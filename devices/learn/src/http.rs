@@ -5,6 +5,7 @@
 
 mod answer;
 mod audit;
+mod cycles;
 mod document;
 pub(crate) mod exchange;
 mod further_states;
@@ -21,7 +22,6 @@ mod response;
 mod rows;
 mod rule;
 pub(crate) mod tree;
-mod unconfirmed;
 mod write;
 mod xml_pattern;
 
