@@ -8,7 +8,6 @@ mod rpm;
 mod tree;
 mod trial;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -23,7 +22,8 @@ use crate::step::{self, cargo, run};
 use crate::tools;
 
 /// The features of the packaged programs. Only the quorum device may link the libraries of corosync.
-const FEATURES: &str = "--features=fencelab/labgrid,fencelab-quorum/corosync";
+const FEATURES: &str =
+    "--features=fencelab/labgrid,fencelab/old-tls,fencelab-agents/old-tls,fencelab-quorum/corosync";
 
 /// The tools that build packages.
 pub(crate) const BUILD_TOOLS: &[apt::AptPackage] =
@@ -56,7 +56,7 @@ impl PackageArgs {
     /// When a tool can't be installed or fails.
     pub(crate) fn run(self) -> anyhow::Result<()> {
         let needs = Prerequisites {
-            libraries: CargoFeature::Corosync.libraries().to_vec(),
+            libraries: [CargoFeature::Corosync.libraries(), CargoFeature::OldTls.libraries()].concat(),
             programs: [BUILD_TOOLS, crate::python::PACKAGES].concat(),
             downloads: vec![&crate::python::GET_PACKAGING],
         };
@@ -74,11 +74,10 @@ impl PackageArgs {
 ///
 /// # Errors
 /// When they can't be built.
-pub(crate) fn build_trial_programs(shared_features: &BTreeSet<CargoFeature>) -> anyhow::Result<()> {
+pub(crate) fn build_trial_programs() -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
-    // With a test and this feature, the libraries get the features that they have in the other steps.
+    // With a test, the libraries get the features that they have in the other steps.
     command.args(["build", step::OPTIMIZED, "--workspace", "--test=tidy"]);
-    command.args(shared_features.get(&CargoFeature::OldTls).map(|feature| feature.option()));
     // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
     build_programs(command.arg("--config=profile.dev.package.fencelab-fabric.opt-level=0"), "dev")
 }

@@ -32,7 +32,7 @@ impl SharedBuild {
         self.parts.iter().map(|part| part.needs()).fold(Prerequisites::default(), Prerequisites::and)
     }
 
-    pub(crate) fn features(&self) -> BTreeSet<CargoFeature> {
+    fn features(&self) -> BTreeSet<CargoFeature> {
         self.parts.iter().flat_map(|part| part.features()).copied().collect()
     }
 

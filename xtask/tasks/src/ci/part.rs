@@ -34,7 +34,7 @@ impl CiPart {
             Self::Lab => &[CargoFeature::Labgrid, CargoFeature::OldTls],
             Self::Cluster => &[CargoFeature::Corosync],
             Self::Fabric => &[CargoFeature::Corosync, CargoFeature::Verbs],
-            Self::Packages => &[CargoFeature::Corosync, CargoFeature::Labgrid],
+            Self::Packages => &[CargoFeature::Corosync, CargoFeature::Labgrid, CargoFeature::OldTls],
         }
     }
 

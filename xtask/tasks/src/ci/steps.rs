@@ -31,9 +31,7 @@ pub(super) const ALL: StepTree = InOrder(&[
     SideBySide(&[
         InOrder(&[
             // The packages have fewer features, so they come first, and the next step puts its own programs in their place.
-            Step("package programs", &[Packages], |_, build| {
-                package::build_trial_programs(&build.features())
-            }),
+            Step("package programs", &[Packages], |_, _| package::build_trial_programs()),
             Step("build", &[Lint, Searches, Lab, Cluster, Fabric], |name, build| build.compile(name)),
             Step("features", &[Fabric], |name, build| build.test_features(name)),
         ]),
