@@ -5,10 +5,46 @@
 
 use std::collections::{HashMap, HashSet};
 
+use fencelab_transcript::redact::PLACEHOLDER;
+
 use super::marks::MarkedPart;
 use super::request::{Purpose, RecordedRequest, RequestKey};
-use super::table::KnownEffect;
+use super::table::{KnownEffect, RecordedCall};
 use crate::wording;
+
+/// Takes back the guess that a request is only a login, if an action that has worked has sent nothing else.
+///
+/// Some devices take the login with every request, as an iLO does.
+pub(super) fn correct_logins(requests: &mut [RecordedRequest], calls: &[RecordedCall<'_>]) {
+    let mut of_status = HashSet::new();
+    let mut working = HashSet::new();
+    for (_, range) in calls.iter().filter(|(action, _)| action.found.is_some()) {
+        let sent = &requests[range.clone()];
+        of_status.extend(sent.iter().map(RecordedRequest::key));
+        if sent.iter().all(|request| request.purpose == Purpose::Login) {
+            working.extend(sent.iter().filter(|it| carries_login(it)).map(RecordedRequest::key));
+        }
+    }
+
+    for (_, range) in calls.iter().filter(|(action, _)| action.has_switched()) {
+        let own = requests[range.clone()].iter().filter(|request| !of_status.contains(&request.key()));
+        if own.clone().all(|request| request.purpose == Purpose::Login) {
+            working.extend(own.filter(|it| carries_login(it)).map(RecordedRequest::key));
+        }
+    }
+
+    for index in select(requests, |_, request| carries_login(request) && working.contains(&request.key())) {
+        requests[index].purpose = Purpose::Unknown;
+    }
+}
+
+/// Returns whether the device has accepted a request that has a secret, and may have any further content.
+fn carries_login(request: &RecordedRequest) -> bool {
+    request.purpose == Purpose::Login
+        && request.writes
+        && request.answer.is_some()
+        && request.content.contains(PLACEHOLDER)
+}
 
 /// Sets the purposes of the requests of one action. Returns those after which the plug moves.
 ///

@@ -82,6 +82,7 @@ impl Timeline {
             start += owned.len();
         }
 
+        purposes::correct_logins(&mut requests, &calls);
         let TableFindings { effects: known, volatile } = TableFindings::compare(&mut requests, &calls);
         let is_command = |index: &usize| known[*index].is_some_and(|effect| effect != KnownEffect::Reads);
         let mut timeline = Self {

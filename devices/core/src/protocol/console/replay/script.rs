@@ -14,6 +14,7 @@ use fencelab_wire::serial::Line;
 use serde_json::Value;
 
 use super::frame_ids::{self, FrameIds};
+use super::frames;
 use super::login::{self, RecordedLogin};
 use crate::wording::ANY_VALUE;
 
@@ -24,6 +25,8 @@ pub struct ConsoleScript {
     pub sessions: Vec<ConsoleRecording>,
     /// The decoder with which each session begins.
     pub(super) keys: KeyDecoder,
+    /// Whether the device has neither lines nor menus, so that even a single byte is a frame.
+    pub(super) is_board: bool,
     /// Whether an output is cut where the device has paused.
     keeps_pauses: bool,
     /// Whether the user name is in an attribute, as in RIBCL.
@@ -142,13 +145,14 @@ impl ConsoleScript {
         let is_ribcl = transcript.events.iter().any(|event| {
             matches!(&event.kind, EventKind::Say { body: MessageBody::Text(text), .. } if text.contains("<RIBCL"))
         });
+        let is_board = !is_ribcl && frames::is_board(transcript);
         let keys = KeyDecoder {
             skips_empty_lines: is_ribcl,
-            has_frames: !is_ribcl && sends_frames(transcript),
+            has_frames: is_board || !is_ribcl && sends_frames(transcript),
             ..KeyDecoder::default()
         };
 
-        let mut script = Self { keys, keeps_pauses: true, ..Self::default() }.read(transcript);
+        let mut script = Self { keys, is_board, keeps_pauses: true, ..Self::default() }.read(transcript);
         super::overtaking::untangle(&mut script.sessions);
         script.sessions.iter_mut().for_each(ConsoleRecording::add_missing_prompt);
         if keys.has_frames {
@@ -261,7 +265,7 @@ fn sends_frames(transcript: &Transcript) -> bool {
 }
 
 /// Returns whether a text is a single key, or has a line.
-fn is_typed(text: &str) -> bool {
+pub(super) fn is_typed(text: &str) -> bool {
     let is_binary = text.contains(|it: char| it.is_control() && !"\r\n\t\0\x03\x04\x08\x1b".contains(it));
     text.chars().count() == 1 || text.contains(PLACEHOLDER) || text.contains(['\r', '\n']) && !is_binary
 }

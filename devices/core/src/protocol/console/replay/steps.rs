@@ -1,10 +1,9 @@
 //! Cuts the sessions of a console into requests, and finds the prompts at which each of them can be typed.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::frames::{answered_frames, frame_ends};
+use super::frames::KnownFrames;
 use super::script::{ConsoleRecording, ConsoleScript, RecordedOutput, ReplayKey, frame_text};
 use super::talk::quoted;
 use crate::replay::request::{Purpose, RecordedRequest};
@@ -86,7 +85,7 @@ impl ConsoleStep {
 
 /// Returns the steps of all sessions in their recorded order.
 pub(super) fn steps(script: &ConsoleScript, is_of_draft: bool) -> Vec<ConsoleStep> {
-    let frames = script.has_frames().then(|| answered_frames(&script.sessions));
+    let frames = script.has_frames().then(|| KnownFrames::new(script));
     let mut steps = Vec::new();
     for (index, session) in script.sessions.iter().enumerate() {
         steps.extend(session_steps(index, session, frames.as_ref(), is_of_draft));
@@ -99,7 +98,7 @@ pub(super) fn steps(script: &ConsoleScript, is_of_draft: bool) -> Vec<ConsoleSte
 fn session_steps(
     index: usize,
     session: &ConsoleRecording,
-    frames: Option<&BTreeSet<String>>,
+    frames: Option<&KnownFrames>,
     is_of_draft: bool,
 ) -> Vec<ConsoleStep> {
     if let Some(command) = session.only_command() {
@@ -110,14 +109,14 @@ fn session_steps(
     let mut steps: Vec<ConsoleStep> = Vec::new();
     let mut is_leaving = false;
     let ends = match frames {
-        Some(frames) => frame_ends(session, frames),
+        Some(frames) => frames.ends(session),
         None => (0..=session.strokes.len()).filter(|end| ends_step(session, *end)).collect(),
     };
     for end in ends {
         let start = steps.last().map_or(0, |last| last.strokes.end);
         let keys = &session.strokes[start..end];
         let content = session.text(start..end);
-        let is_frame = frames.is_some() && keys.len() > 1;
+        let is_frame = frames.is_some_and(|frames| keys.len() >= frames.shortest);
         let output = session.output_after(end);
         let is_binary = is_frame || !output.iter().any(u8::is_ascii_graphic);
         let output = if is_binary && std::str::from_utf8(&output).is_err() {
