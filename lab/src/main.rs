@@ -22,6 +22,7 @@ mod control;
 mod corpus;
 mod credentials;
 mod dialogue;
+mod doubtful_values;
 mod emulation_recorder;
 mod exit;
 mod help;

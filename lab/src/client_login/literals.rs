@@ -53,7 +53,7 @@ impl CommandLiterals {
         (secrets, doubts)
     }
 
-    /// Leaves only the long tokens in doubt. An agent's source has many names of its device that look like passwords.
+    /// Leaves only the long tokens in doubt. `new` masks the rest when it can compare the calls of its agent.
     pub(crate) fn for_agent(mut self) -> Self {
         self.doubts.given.retain(|word| doubts::is_long_random(word.as_bytes()));
         self.doubts.has_only_given = true;

@@ -9,6 +9,7 @@ mod draft;
 mod folder;
 mod listing;
 mod login;
+mod masking;
 mod plan;
 mod plug_places;
 mod questions;

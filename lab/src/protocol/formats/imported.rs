@@ -3,14 +3,20 @@
 use std::io::Write as _;
 use std::path::Path;
 
+use fencelab_devices::protocol::console::replay as console;
 use fencelab_recorder::import::pcap::ImportError;
+use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::review::{self, MaskingReview};
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{Transcript, TranscriptEvent, TranscriptFile, TranscriptHeader, Writer};
 
 use super::LoadedTranscript;
 use crate::exit::{ExitKind, VerbError};
-use crate::output;
+use crate::terminal::print_notice;
+use crate::{doubtful_values, output};
+
+/// The protocols whose messages are texts, beside those of consoles.
+const OTHER_TEXT_PROTOCOLS: [&str; 3] = ["http", "https", "redfish"];
 
 /// A callback that writes one event.
 pub(crate) type EventSink<'a> = &'a mut dyn FnMut(&TranscriptEvent) -> Result<(), VerbError>;
@@ -28,6 +34,29 @@ pub(crate) struct ImportedTranscript {
 }
 
 impl ImportedTranscript {
+    /// Masks the values that may be secrets. That takes the whole dialogue, so one of texts is held in memory.
+    pub(super) fn without_doubtful(self, rules: DoubtRules) -> Self {
+        let protocol = self.header.link.protocol.as_str();
+        if !console::NAMES.contains(&protocol) && !OTHER_TEXT_PROTOCOLS.contains(&protocol) {
+            return self;
+        }
+
+        let mut transcript = Transcript { header: self.header.clone(), events: Vec::new() };
+        let source = self.events;
+        let events: EventSource = Box::new(move |write| {
+            source(&mut |event| {
+                transcript.events.push(event.clone());
+                Ok(())
+            })?;
+            let count = doubtful_values::mask(&mut transcript, rules);
+            if count > 0 {
+                print_notice(doubtful_values::describe(count, "import again"));
+            }
+            transcript.events.iter().try_for_each(write)
+        });
+        Self { events, ..self }
+    }
+
     /// Writes it to a file, and returns the number of its events and their review.
     pub(crate) fn save(self, path: &Path) -> Result<(usize, MaskingReview), VerbError> {
         let mut saver = output::check_saved(TranscriptFile::new(path, &self.header, self.secrets))?;

@@ -7,6 +7,7 @@ use fencelab_base::input::InputKind;
 use fencelab_recorder::import::marks::{ActionMarker, MarkError, StatedAction};
 use fencelab_recorder::import::{ImportKind, recognise};
 use fencelab_transcript::actions::ActionKind;
+use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::scan::SecretScan;
 
 use super::{ImportSourceArgs, ImportedTranscript, LoadedTranscript};
@@ -34,6 +35,10 @@ pub(crate) struct MarkArgs {
     /// none, `learn` reads the state from the device's answers.
     #[arg(long, value_enum, value_delimiter = ',', requires = "action", conflicts_with = "exit")]
     state: Vec<FoundState>,
+    /// Keep this value in the transcript, although it looks like a password or a token. The device's login is always
+    /// masked.
+    #[arg(long, value_name = "VALUE", conflicts_with = "folder")]
+    keep: Vec<String>,
 }
 
 /// The result of a status.
@@ -62,7 +67,7 @@ impl MarkArgs {
         source: &ImportSourceArgs,
     ) -> Result<Option<Vec<ImportedTranscript>>, VerbError> {
         if self.action.is_empty() {
-            return super::import(source);
+            return self.import_masked(source);
         }
         let actions = self.actions().map_err(|words| VerbError::new(ExitKind::Usage, words))?;
         let file = super::unpack(&source.file)?;
@@ -72,7 +77,7 @@ impl MarkArgs {
             let subject = "a transcript".to_owned();
             vec![LoadedTranscript { subject, transcript, secrets: SecretScan::default() }.into()]
         } else {
-            super::import(source)?.unwrap_or_default()
+            self.import_masked(source)?.unwrap_or_default()
         };
         if imported.len() > 1 {
             print_notice(
@@ -86,6 +91,15 @@ impl MarkArgs {
                 .map(|transcript| with_marks(transcript, actions.clone(), name.clone()))
                 .collect(),
         ))
+    }
+
+    fn import_masked(&self, source: &ImportSourceArgs) -> Result<Option<Vec<ImportedTranscript>>, VerbError> {
+        let Some(imported) = super::import(source)? else { return Ok(None) };
+        let rules = DoubtRules {
+            kept: self.keep.iter().chain(&self.plug).cloned().collect(),
+            ..DoubtRules::default()
+        };
+        Ok(Some(imported.into_iter().map(|transcript| transcript.without_doubtful(rules.clone())).collect()))
     }
 
     fn actions(&self) -> Result<Vec<StatedAction>, String> {

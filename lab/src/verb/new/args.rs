@@ -57,7 +57,7 @@ pub(crate) struct NewArgs {
     /// A file with the logins, as for `record`. The file is needed only for logins that are not among the agent's options.
     #[arg(long, value_name = "FILE")]
     pub(super) credentials: Option<PathBuf>,
-    /// Keep this value of the agent in the recordings, although it looks like a password or a token.
+    /// Keep this value in the recordings, although it looks like a password or a token.
     #[arg(long, value_name = "VALUE")]
     pub(super) keep: Vec<String>,
     /// End a call of the agent on the real device after this time.

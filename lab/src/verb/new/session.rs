@@ -18,6 +18,7 @@ use fencelab_transcript::{ActionMark, Transcript, review};
 
 use super::folder::DraftFolder;
 use super::listing::{self, Listing};
+use super::masking::CallMasker;
 use super::plan::{ONLY_PLUG, RecordingPlan, Round, describe_plug};
 use super::plug_places::PlugCommands;
 use super::questions::Questions;
@@ -25,6 +26,7 @@ use super::recorder::{RecordedCall, Recorder, Request};
 use super::requests::{SentRequest, StatusRequests};
 use super::route::{Route, spoken_link};
 use super::watch::Watch;
+use crate::doubtful_values;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
 use crate::terminal::{harmless_lines, print_notice};
@@ -74,6 +76,7 @@ pub(super) fn record(
         second_status: None,
         doubtful_plug: None,
         recordings: Vec::new(),
+        masker: start_masking(recorder, plan, first_status.as_ref()),
         warnings: BTreeSet::new(),
     };
 
@@ -101,6 +104,22 @@ pub(super) fn record(
     // A wrong login may lock the account, so it comes when nothing is left to restore.
     trials.into_iter().try_for_each(|round| session.play(round))?;
     check_interrupt(recorder)
+}
+
+fn start_masking(
+    recorder: &Recorder<'_>,
+    plan: &RecordingPlan,
+    first_status: Option<&RecordedCall>,
+) -> CallMasker {
+    let mut masker = CallMasker::default();
+    let source = std::fs::read(&recorder.agent.program).unwrap_or_default();
+    masker.rules.source = String::from_utf8_lossy(&source).into_owned();
+    masker.rules.kept.extend(recorder.args.keep.iter().chain(&plan.plugs).cloned());
+    masker.rules.kept.insert(recorder.args.device.clone());
+    if let Some(transcript) = first_status.and_then(|status| status.transcript.as_ref()) {
+        masker.note_call(Action::Status.name(), transcript);
+    }
+    masker
 }
 
 /// Returns the first route by which the agent reaches the device, and its `status` if that works.
@@ -261,6 +280,7 @@ struct Session<'a> {
     doubtful_plug: Option<String>,
     /// The recordings of the current round, each with its action.
     recordings: Vec<(String, Transcript)>,
+    masker: CallMasker,
     /// The warnings that were printed.
     warnings: BTreeSet<String>,
 }
@@ -365,7 +385,7 @@ impl Session<'_> {
         }
         let actions = Vec::from_iter(recordings.iter().map(|(action, _)| action.as_str())).join(", ");
         eprintln!("  {name:14} {}", if actions.is_empty() { "(nothing to record)" } else { &actions });
-        self.folder.save_round(&name, &recordings)?;
+        self.save(&name, recordings)?;
 
         // The round is saved first, so that a later call need not send the same command again.
         if self.has_outstanding_cycle(first) {
@@ -394,12 +414,26 @@ impl Session<'_> {
         identity.fill_header(&mut transcript.header);
         observation.write_to(&mut transcript.header);
 
-        if let Some(line) = review::review_transcript(&transcript).suspects_line()
-            && self.warnings.insert(line.clone())
-        {
-            print_notice(format_args!("{}: {line}", call.action));
-        }
+        self.masker.note_call(call.action.name(), &transcript);
         self.recordings.push((call.action.to_string(), transcript));
+    }
+
+    /// Masks the values that may be secrets in the recordings of a round, and saves them.
+    fn save(&mut self, round: &str, mut recordings: Vec<(String, Transcript)>) -> Result<(), VerbError> {
+        // A draft needs the ids by which the agent knows the plugs.
+        self.masker.rules.kept.extend(self.list.as_deref().map(listing::ids).unwrap_or_default());
+
+        for (action, transcript) in &mut recordings {
+            let count = self.masker.mask(transcript);
+            let masked =
+                (count > 0).then(|| doubtful_values::describe(count, "add --force, and record again"));
+            for line in masked.into_iter().chain(review::review_transcript(transcript).suspects_line()) {
+                if self.warnings.insert(line.clone()) {
+                    print_notice(format_args!("{action}: {line}"));
+                }
+            }
+        }
+        self.folder.save_round(round, &recordings)
     }
 
     /// Returns whether a call shows an action of the agent. Without metadata, a failed one may not exist.

@@ -3,16 +3,15 @@
 use std::path::Path;
 
 use fencelab_recorder::run::RecordedCommand;
+use fencelab_transcript::Transcript;
 use fencelab_transcript::doubts::DoubtRules;
-use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::{SHORTEST, SecretScan};
-use fencelab_transcript::{EventKind, Transcript};
 
 use super::RecordArgs;
 use crate::client_login::CommandLiterals;
+use crate::doubtful_values;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::terminal::print_notice;
-use crate::wording::counted;
 
 /// The secrets of a command.
 pub(super) struct CommandSecrets {
@@ -42,34 +41,18 @@ impl CommandSecrets {
         }
     }
 
-    /// Masks the values of the finished transcript that may be secrets. Only the whole dialogue shows which are names.
+    /// Masks the values of the finished transcript that may be secrets.
     pub(super) fn mask_doubtful(&self, path: &Path) -> Result<(), VerbError> {
         if !path.is_file() {
             return Ok(());
         }
         let mut transcript = Transcript::load(path).or_exit(ExitKind::System)?;
-        let before = transcript.events.clone();
-        let mut doubts = self.doubts.clone();
-        doubts.kept.extend(users(&transcript));
-
-        let count = doubts.mask(&mut transcript.events, &mut Redactor::default());
-        if transcript.events == before {
+        let count = doubtful_values::mask(&mut transcript, self.doubts.clone());
+        if count == 0 {
             return Ok(());
         }
         super::call::save_in_place(&transcript, path).or_exit(ExitKind::System)?;
-        print_notice(format!(
-            "masked {} that may be secret. A replay accepts any word in place of a mask, so if such a value is a name or \
-             a command, record again with --keep VALUE",
-            counted(count.max(1), "value")
-        ));
+        print_notice(doubtful_values::describe(count, "record again"));
         Ok(())
     }
-}
-
-/// Returns the users that have logged in. A replay needs their names.
-fn users(transcript: &Transcript) -> impl Iterator<Item = String> {
-    transcript.events.iter().filter_map(|event| match &event.kind {
-        EventKind::Open(details) => Some(details.get("user")?.as_str()?.to_owned()),
-        _ => None,
-    })
 }

@@ -87,7 +87,7 @@ impl Session<'_> {
             transcript.header.extra.insert(TRIAL.to_owned(), SECOND_PLUG.into());
         }
         self.folder.notes.second_plug.clone_from(&chosen);
-        self.folder.save_round(SECOND_PLUG, self.second_status.as_slice())?;
+        self.save(SECOND_PLUG, Vec::from_iter(self.second_status.clone()))?;
         Ok(chosen)
     }
 
