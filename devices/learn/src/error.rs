@@ -207,21 +207,44 @@ pub enum LearnError {
 }
 
 impl LearnError {
-    /// Returns whether it only says that the recordings fit no template. The other errors are about the recordings
-    /// themselves, and a replay would hide a wrong plug or an opposite command.
+    /// Returns whether it only says that the recordings fit no template. The other errors are about the recordings or
+    /// the options, and a replay would hide a wrong plug or an opposite command.
     #[must_use]
     pub fn is_of_template(&self) -> bool {
-        matches!(
-            self,
+        match self {
             // A template also finds no marked exchange if it cannot split the dialogue into commands.
             Self::NoMarks
-                | Self::NoStatus { .. }
-                | Self::NoOrder { .. }
-                | Self::NoPlace { .. }
-                | Self::NoSystem
-                | Self::TooManyPlugs { .. }
-                | Self::Broken(_)
-        )
+            | Self::NothingDone { .. }
+            | Self::Unreadable { .. }
+            | Self::Unspoken { .. }
+            | Self::NoStatus { .. }
+            | Self::NoOrder { .. }
+            | Self::NoPlace { .. }
+            | Self::NoSystem
+            | Self::Toggles { .. }
+            | Self::TooManyPlugs { .. }
+            | Self::Broken(_) => true,
+            Self::Nothing
+            | Self::Protocol { .. }
+            | Self::Mixed { .. }
+            | Self::NoCommands { .. }
+            | Self::Damaged { .. }
+            | Self::SameName(_)
+            | Self::WrongPlug { .. }
+            | Self::OppositeOrder { .. }
+            | Self::AgainstMib { .. }
+            | Self::NoSuchPlug(_) => false,
+        }
+    }
+
+    /// Returns the message without its advice, which follows the last semicolon.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        let message = self.to_string();
+        match message.rsplit_once("; ") {
+            Some((cause, _)) if !matches!(self, Self::Broken(_)) => cause.to_owned(),
+            _ => message,
+        }
     }
 
     /// Refuses more plugs than a device can have, before any work is spent on them.

@@ -63,7 +63,7 @@ pub use job_marks::{KnownDevices, complete_marks, devices_switched_by};
 pub use note::{Certainty, LearnNote};
 pub use recorded_job::{RecordedJob, RecordedSetting};
 pub use renaming::{PlugNames, RENAMED_VARIANT};
-pub use replay_draft::{ReplayDraft, ReplayDraftError};
+pub use replay_draft::{MAY_SWITCH_OTHERS, ReplayDraft, ReplayDraftError};
 pub use ribcl::ribcl_carrier;
 pub use story::EvidenceLine;
 

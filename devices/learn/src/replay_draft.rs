@@ -24,6 +24,9 @@ use crate::story::{ActionGoal, AgentAction};
 use crate::trial::Trial;
 use crate::{call, places, sandbox, timing};
 
+/// The key in the header of a recording whose action may also have sent a command for another plug.
+pub const MAY_SWITCH_OTHERS: &str = "may-switch-others";
+
 /// The recordings of one plug, and what they show about its power.
 #[derive(Debug)]
 pub struct ReplayDraft {
@@ -40,6 +43,9 @@ pub enum ReplayDraftError {
     /// No `off` has succeeded.
     #[error("none of the recordings shows a successful `off`")]
     NoOff,
+    /// A recording has the mark [`MAY_SWITCH_OTHERS`].
+    #[error("the agent may also have sent a command for another plug, which a replay would hide")]
+    OtherPlug,
     /// They have several protocols, or one without a replay.
     #[error("the recordings use different protocols, or a protocol that cannot be replayed")]
     Protocol,
@@ -60,8 +66,14 @@ impl ReplayDraft {
     /// # Errors
     /// They do not show which requests switch that plug, or how the agent reads its power.
     pub fn new(transcripts: &[NamedTranscript]) -> Result<Self, ReplayDraftError> {
-        let is_off = |act: &AgentAction| act.goal == ActionGoal::Power(Power::Off) && act.has_succeeded();
-        let plug = transcripts.iter().flat_map(acts_of).find(is_off).ok_or(ReplayDraftError::NoOff)?.plug;
+        let acts = Vec::from_iter(transcripts.iter().flat_map(acts_of).filter(AgentAction::has_succeeded));
+        let off = acts.iter().find(|act| act.goal == ActionGoal::Power(Power::Off));
+        let reboot = acts.iter().find(|act| act.goal == ActionGoal::Cycle);
+        let plug = off.or(reboot).ok_or(ReplayDraftError::NoOff)?.plug.clone();
+
+        if transcripts.iter().any(|named| named.transcript.header.extra.contains_key(MAY_SWITCH_OTHERS)) {
+            return Err(ReplayDraftError::OtherPlug);
+        }
 
         let mut evidence = transcripts.to_vec();
         evidence.retain(|named| {
@@ -72,6 +84,10 @@ impl ReplayDraft {
         let face = ReplayFace::following_plug(&played).ok_or(ReplayDraftError::Protocol)?;
 
         let draft = Self { plug, evidence, facts: face.timeline().power_facts().clone() };
+        // A reboot stands for an off and an on only if it has both commands, and its answers show both states.
+        if off.is_none() && (draft.check().is_err() || !draft.shows_state()) {
+            return Err(ReplayDraftError::NoOff);
+        }
         draft.check()?;
         Ok(draft)
     }

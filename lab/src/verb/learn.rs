@@ -11,10 +11,12 @@ use fencelab_devices::ConsoleCarrier;
 use fencelab_devices::spec::PLUG_LIMIT;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
 use fencelab_suites::AgentVariables;
-use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, NoDraft, learn_with_agent};
+use fencelab_suites::draft_choice::{
+    ChosenDraft, DraftClient, DraftKind, NoDraft, TemplateFlaw, choose_draft,
+};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
-use self::report::{report, report_proved, report_refuted};
+use self::report::{report, report_ready, report_refuted};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::network::NetworkArgs;
@@ -123,17 +125,17 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
             let agent = find_agent(agent)?;
             let _scratch = ScratchFolder::start();
             with_elapsed_time("learning", describe_trials(&named), || {
-                learn_with_agent(&agent, agent_variables(&args.keep_variable), &named, &options)
+                choose_draft(
+                    &named,
+                    &options,
+                    DraftClient::Agent(&agent, agent_variables(&args.keep_variable)),
+                )
             })
         }
-        None => {
-            let learned = learn::learn(&named, &options).map_err(NoDraft::from);
-            learned.map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
-        }
+        None => choose_draft(&named, &options, DraftClient::Unknown),
     };
-    let ChosenDraft { learned, kind } = chosen
-        .and_then(|chosen| Ok(check_amended(chosen, &named)?))
-        .map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, &named)))?;
+    let ChosenDraft { learned, kind } =
+        chosen.map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, &named)))?;
     learned
         .replace(&args.output, &named)
         .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
@@ -143,20 +145,10 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     match kind {
         DraftKind::Unproved => report(&args.output, &learned, is_brief),
         DraftKind::Refuted(flaw) => report_refuted(&args.output, &learned, &flaw, is_brief),
-        DraftKind::Template | DraftKind::Replay => report_proved(&args.output, &learned, &kind, is_brief),
+        DraftKind::Template | DraftKind::Replay | DraftKind::UnprovedReplay { .. } => {
+            report_ready(&args.output, &learned, &kind, is_brief)
+        }
     }
-}
-
-/// Compares a draft with its recordings again if the experiments with its agent may have changed it.
-fn check_amended(mut chosen: ChosenDraft, named: &[NamedTranscript]) -> Result<ChosenDraft, LearnError> {
-    if chosen.kind == DraftKind::Unproved || !chosen.learned.spec.provenance.left_out.is_empty() {
-        return Ok(chosen);
-    }
-    chosen.learned.check_evidence(named)?;
-    if !chosen.learned.proof.serves() {
-        chosen.kind = DraftKind::Unproved;
-    }
-    Ok(chosen)
 }
 
 pub(super) fn agent_variables(names: &[String]) -> AgentVariables {
@@ -238,13 +230,13 @@ pub(super) fn describe_failure(NoDraft { template, replay }: &NoDraft, named: &[
     let kinds = Vec::from_iter(kinds);
     let has_both =
         [MarkedPower::Off, MarkedPower::On].iter().all(|it| kinds.contains(&ActionKind::Switch(*it)));
-    match replay {
-        Some(why) if has_both => format!(
-            "no template fits the recordings, and the agent does not work on a replay of \
-             them: {why}\n`fencelab replay` shows where the agent departs from a \
-             recording, and `fencelab show` prints a recording."
+    match (template, replay) {
+        (_, Some(why)) if has_both => format!(
+            "no template fits the recordings: {template}\nA replay of them does not work either: {why}\n\
+             `fencelab replay` shows where the agent departs from a recording, and `fencelab show` prints a recording."
         ),
-        _ => with_commands(template, named),
+        (TemplateFlaw::Unlearned(error), _) => with_commands(error, named),
+        _ => template.to_string(),
     }
 }
 

@@ -112,3 +112,26 @@ fn import_takes_each_action_that_record_marks() {
         assert!(fixture.read("marked.jsonl").contains(&format!(r#""action":"{action}""#)));
     }
 }
+
+#[test]
+fn one_session_with_an_off_and_an_on_can_be_contributed() {
+    let facts = "--vendor Acme --model R4 --firmware 1 --licence CC0-1.0 --contributor Acme --keep-rest";
+    let fixture = with_archive();
+
+    let run = fixture.run(&format!("contribute pdu.har --plug 2 {facts}"));
+
+    run.assert_success().assert_prints("an off that is followed by an on");
+}
+
+#[test]
+fn import_masks_what_may_be_secret_unless_it_is_kept() {
+    const TOKEN: &str = "a1b2c3d4e5f6a7b8c9d0e1f2a3b4";
+    let fixture = Fixture::new();
+    fixture.write("pdu.har", archive().replace("/control", &format!("/{TOKEN}/control?x=Maple41Tq")));
+
+    fixture.run("import pdu.har -o masked.jsonl").assert_success().assert_prints("masked 2 values");
+    fixture.run("import pdu.har --keep Maple41Tq -o kept.jsonl").assert_success();
+
+    assert!(fixture.read("masked.jsonl").contains("POST /********/control?x=******** "));
+    assert!(fixture.read("kept.jsonl").contains("POST /********/control?x=Maple41Tq "));
+}

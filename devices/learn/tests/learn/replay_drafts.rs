@@ -247,6 +247,73 @@ fn binary_frames_follow_the_plug_whether_a_command_is_answered_or_not() {
     }
 }
 
+/// Returns a recording in which the client and the device take turns, and the client begins.
+fn spoken(protocol: &str, action: &str, exit: i32, turns: &[&str]) -> NamedTranscript {
+    let turns = Vec::from_iter([""].iter().chain(turns).map(|turn| (*turn).to_owned()));
+    let mut named = recording(action, Some("3"), Some(exit), &turns);
+    protocol.clone_into(&mut named.transcript.header.link.protocol);
+    named
+}
+
+#[test]
+fn a_short_command_without_an_answer_is_told_from_the_next_query() {
+    for (query, [off, on], [is_off, is_on]) in [
+        ("[", ["q", "g"], ["\x00", "\x04"]),
+        ("[", ["\r", "\x03"], ["0", "1"]),
+        ("?", ["A3", "B3"], ["1101\n", "1111\n"]),
+        ("S3", ["c", "C"], ["aus", "an"]),
+    ] {
+        let recordings = [
+            spoken("serial", "status", 0, &[query, is_on]),
+            spoken("serial", "off", 0, &[query, is_on, &format!("{off}{query}"), is_off]),
+            spoken("serial", "status", 2, &[query, is_off]),
+            spoken("serial", "on", 0, &[query, is_off, &format!("{on}{query}"), is_on]),
+        ];
+        for (faults, state) in [("", is_off), ("not-done", is_on)] {
+            let mut client = Client::new(&recordings, faults);
+
+            client.send(off.as_bytes());
+
+            for _ in 0..2 {
+                assert_eq!(client.send(query.as_bytes()), state.replace('\n', "\r\n").as_bytes(), "{off:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_request_that_carries_the_login_may_still_read_or_switch() {
+    let post = |rest: &str| {
+        let form = format!("login=admin&password=********&{rest}");
+        format!("POST / HTTP/1.1\nContent-Length: {}\n\n{form}", form.len())
+    };
+    let [is_off, is_on] = ["0", "1"].map(|state| format!("HTTP/1.1 200 OK\nContent-Length: 1\n\n{state}"));
+    let done = "HTTP/1.1 200 OK\nContent-Length: 2\n\nok";
+
+    for query in [post("r=3"), "GET /3 HTTP/1.1\n\n".to_owned()] {
+        let recordings = [
+            spoken("http", "status", 0, &[&query, &is_on]),
+            spoken("http", "off", 0, &[&query, &is_on, &post("r=3&v=0"), done, &query, &is_off]),
+            spoken("http", "status", 2, &[&query, &is_off]),
+            spoken("http", "on", 0, &[&query, &is_off, &post("r=3&v=1"), done, &query, &is_on]),
+        ];
+
+        assert!(ReplayDraft::new(&recordings).unwrap().shows_state(), "{query}");
+    }
+}
+
+#[test]
+fn one_session_with_an_off_and_an_on_is_enough() {
+    let session = counting_console("reboot", 0, &["+", "sperre 3", "-", "starte 3", "+"]);
+    let mut client = Client::new(&[session], "");
+
+    client.say("sperre 3");
+
+    assert!(client.say("zeige 3").contains("gesperrt"));
+    let blind = counting_console("reboot", 0, &["stop 3", "start 3"]);
+    assert_eq!(ReplayDraft::new(&[blind]).unwrap_err(), ReplayDraftError::NoOff);
+}
+
 #[test]
 fn a_byte_that_counts_the_frames_may_have_any_value_and_is_repeated() {
     let mut recordings = [

@@ -6,7 +6,7 @@ use clap::Args;
 use fencelab_exec::programs::find_program;
 use fencelab_learn::{LearnOptions, NamedTranscript};
 use fencelab_recorder::import::marks::{ActionMarker, StatedAction};
-use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent, learn_without_agent};
+use fencelab_suites::draft_choice::{ChosenDraft, DraftClient, DraftKind, choose_draft};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::call::CallTemplate;
 
@@ -86,7 +86,7 @@ impl DraftingArgs {
 }
 
 fn is_learnable(named: &NamedTranscript) -> bool {
-    fencelab_learn::learn(std::slice::from_ref(named), &LearnOptions::default()).is_ok()
+    choose_draft(std::slice::from_ref(named), &LearnOptions::default(), DraftClient::Unknown).is_ok()
 }
 
 /// Returns the name of the agent whose call the recordings have.
@@ -97,16 +97,15 @@ pub(super) fn recorded_agent(sources: &[SourceRecording]) -> Option<String> {
 
 /// Chooses the draft as `learn` does. With an agent, it fails unless that agent works on the draft.
 pub(super) fn choose(named: &[NamedTranscript], agent: Option<&Path>) -> Result<ChosenDraft, VerbError> {
-    let options = LearnOptions::default();
-    let chosen = match agent {
-        Some(agent) => learn_with_agent(agent, agent_variables(&[]), named, &options),
-        None => learn_without_agent(named, &options),
-    };
-    let chosen = chosen.map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, named)))?;
+    let client = agent.map_or(DraftClient::Unknown, |agent| DraftClient::Agent(agent, agent_variables(&[])));
+    let chosen = choose_draft(named, &LearnOptions::default(), client)
+        .map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, named)))?;
 
     let flaw = match &chosen.kind {
         DraftKind::Refuted(flaw) => flaw.as_str(),
-        DraftKind::Unproved if agent.is_some() => "it cannot repeat the recorded actions",
+        DraftKind::Unproved | DraftKind::UnprovedReplay { .. } if agent.is_some() => {
+            "it cannot repeat the recorded actions"
+        }
         _ => return Ok(chosen),
     };
     Err(VerbError::new(ExitKind::Input, format!("the agent does not work on the device: {flaw}")))

@@ -42,16 +42,19 @@ fn print(line: &str) -> Result<(), VerbError> {
     output::line(harmless_lines(line))
 }
 
-/// Prints that the agent works on a draft, and then what was learnt.
-pub(super) fn report_proved(
+/// Prints the kind of a draft that can be used, and then what was learnt.
+pub(super) fn report_ready(
     folder: &Path,
     learned: &LearnedDevice,
     kind: &DraftKind,
     is_brief: bool,
 ) -> Result<ExitKind, VerbError> {
-    let draft =
-        if *kind == DraftKind::Replay { "a replay of the recordings" } else { "the learned template" };
-    let mut answer = format!("{} is ready: the agent works on {draft}", folder.display());
+    let draft = match kind {
+        DraftKind::Replay => "the agent works on a replay of the recordings",
+        DraftKind::UnprovedReplay { .. } => "it is a replay of the recordings",
+        _ => "the agent works on the learned template",
+    };
+    let mut answer = format!("{} is ready: {draft}", folder.display());
     let left_out = Vec::from_iter(learned.spec.provenance.left_out.iter().map(|part| part.describe()));
     if !left_out.is_empty() {
         answer += &format!(", which leaves out {}", left_out.join(", "));

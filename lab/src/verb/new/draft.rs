@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use fencelab_devices::DeviceSpec;
+use fencelab_devices::{DeviceSpec, ReplayFace};
 use fencelab_suites::TRUST_VARIABLE;
 use fencelab_suites::{Action, shell_quote};
 
@@ -38,19 +38,20 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
     learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
     learn.arg("--parent").arg(std::process::id().to_string());
-    // A replay would take a request for another plug for a part of `off`.
-    if folder.notes.surplus.is_empty() {
-        learn.arg("--agent").arg(&agent.program).envs(args.test.variables());
-        // The stored call is the one that the user has just given.
-        learn.env(TRUST_VARIABLE, "1");
-        learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
-        learn
-            .args(args.test.network.words())
-            .args(args.test.words.iter().filter(|word| *word == "--verbose"));
-    }
+    learn.arg("--agent").arg(&agent.program).envs(args.test.variables());
+    // The stored call is the one that the user has just given.
+    learn.env(TRUST_VARIABLE, "1");
+    learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
+    learn.args(args.test.network.words()).args(args.test.words.iter().filter(|word| *word == "--verbose"));
     let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
+    // Not every folder has that doubt in its recordings too, where it rules a replay out.
+    let hides_surplus = !folder.notes.surplus.is_empty()
+        && DeviceSpec::load(folder.path.as_path()).is_ok_and(|spec| spec.endpoint::<ReplayFace>().is_some());
+    if hides_surplus {
+        std::fs::remove_file(&description).or_exit(ExitKind::System)?;
+    }
     folder.note_learnt()?;
-    if status.success() {
+    if status.success() && !hides_surplus {
         return Ok(());
     }
 

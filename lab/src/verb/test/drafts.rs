@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, RecordedJob, ReplayDraft};
+use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, RecordedJob};
+use fencelab_suites::draft_choice::{ChosenDraft, DraftClient, DraftKind, choose_draft};
 use fencelab_suites::{CommandPromise, shell_quote};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
@@ -12,10 +13,13 @@ use crate::exit::{ExitKind, VerbError};
 use crate::verb::replay::ChosenRecording;
 use crate::wire_marks;
 
-/// A function that makes a draft from recordings.
-type DraftMaker = fn(&[NamedTranscript], CommandPromise) -> Result<LearnedDevice, String>;
-
-const MAKERS: [DraftMaker; 2] = [template, replay];
+/// How far the search for a device has come.
+#[derive(Clone, Copy, Debug)]
+enum SearchStage {
+    Start,
+    AfterTemplate,
+    AfterDrafts,
+}
 
 /// Yields the drafts of the recordings, and then the known devices that take the recorded power command.
 pub(super) struct RecordedDevices {
@@ -23,10 +27,12 @@ pub(super) struct RecordedDevices {
     name: String,
     recordings: Vec<NamedTranscript>,
     promise: CommandPromise,
-    makers: std::array::IntoIter<DraftMaker, { MAKERS.len() }>,
+    stage: SearchStage,
     known: std::vec::IntoIter<Arc<DeviceSpec>>,
     /// The reason why the last draft could not be made.
     obstacle: String,
+    /// Why the template was rejected, if the last device is a replay.
+    pub(super) rejections: Vec<String>,
 }
 
 impl RecordedDevices {
@@ -46,7 +52,8 @@ impl RecordedDevices {
             name: chosen.name.clone(),
             recordings: chosen.all.clone(),
             promise,
-            makers: MAKERS.into_iter(),
+            stage: SearchStage::Start,
+            rejections: Vec::new(),
             known: known.into_iter(),
             obstacle: String::new(),
         }
@@ -90,46 +97,48 @@ impl RecordedDevices {
         VerbError::new(ExitKind::Untested, words)
     }
 
-    fn write(&self, learned: &LearnedDevice) -> Result<Arc<DeviceSpec>, String> {
-        let folder = self.folder.join(self.makers.len().to_string()).join("recorded").join(&self.name);
+    /// Returns the next device. `failure` says how the command has failed on the last one.
+    pub(super) fn next_device(&mut self, failure: &str) -> Option<Arc<DeviceSpec>> {
+        self.rejections.clear();
+        let client = match self.stage {
+            SearchStage::Start => DraftClient::Unknown,
+            SearchStage::AfterTemplate => DraftClient::FailedOnTemplate(failure),
+            SearchStage::AfterDrafts => return self.known.next(),
+        };
+        self.draft(client).map_err(|why| self.obstacle = why).ok().or_else(|| self.known.next())
+    }
+
+    fn draft(&mut self, client: DraftClient<'_>) -> Result<Arc<DeviceSpec>, String> {
+        self.stage = SearchStage::AfterDrafts;
+        let chosen = choose_draft(&self.recordings, &LearnOptions::default(), client)
+            .map_err(|none| none.to_string())?;
+        let ChosenDraft { learned, kind } = &chosen;
+        if learned.wrong_lists(&self.recordings).is_none() {
+            return Err("the learned device does not switch as recorded".to_owned());
+        }
+
+        if let DraftKind::UnprovedReplay { shows_state } = kind {
+            // Such a draft would repeat the recorded "off" for a running server, and the command would be blamed for
+            // believing it. If no answer differs between an off and an on, the command has not read the state at all.
+            if self.promise == CommandPromise::NewState && !shows_state && !self.has_off_and_on() {
+                return Err("the recordings do not show which answer has the power state".to_owned());
+            }
+            self.rejections = chosen.rejections().map(str::to_owned).collect();
+            return self.write("replay", learned);
+        }
+        self.stage = SearchStage::AfterTemplate;
+        self.write("template", learned)
+    }
+
+    fn has_off_and_on(&self) -> bool {
+        let actions = self.recordings.iter().flat_map(|named| named.transcript.actions());
+        let kinds = Vec::from_iter(actions.map(|action| action.kind()));
+        [MarkedPower::Off, MarkedPower::On].iter().all(|power| kinds.contains(&ActionKind::Switch(*power)))
+    }
+
+    fn write(&self, kind: &str, learned: &LearnedDevice) -> Result<Arc<DeviceSpec>, String> {
+        let folder = self.folder.join(kind).join("recorded").join(&self.name);
         learned.write(&folder, &self.recordings).map_err(|error| error.to_string())?;
         DeviceSpec::load(&folder).map_err(|error| error.to_string())
     }
-}
-
-impl Iterator for RecordedDevices {
-    type Item = Arc<DeviceSpec>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        while let Some(make) = self.makers.next() {
-            match make(&self.recordings, self.promise).and_then(|learned| self.write(&learned)) {
-                Ok(spec) => return Some(spec),
-                Err(why) => self.obstacle = why,
-            }
-        }
-        self.known.next()
-    }
-}
-
-fn template(recordings: &[NamedTranscript], _: CommandPromise) -> Result<LearnedDevice, String> {
-    let learned = learn::learn(recordings, &LearnOptions::default()).map_err(|error| error.to_string())?;
-    if learned.proof.serves() {
-        Ok(learned)
-    } else {
-        Err("the learned device does not switch as recorded".to_owned())
-    }
-}
-
-fn replay(recordings: &[NamedTranscript], promise: CommandPromise) -> Result<LearnedDevice, String> {
-    let draft = ReplayDraft::new(recordings).map_err(|error| error.to_string())?;
-    // Such a draft would repeat the recorded "off" for a running server, and the command would be blamed for believing it.
-    // If no answer differs between an off and an on, the command has not read the state at all.
-    let kinds =
-        Vec::from_iter(recordings.iter().flat_map(|named| named.transcript.actions()).map(|it| it.kind()));
-    let has_both =
-        [MarkedPower::Off, MarkedPower::On].iter().all(|it| kinds.contains(&ActionKind::Switch(*it)));
-    if promise == CommandPromise::NewState && !draft.shows_state() && !has_both {
-        return Err("the recordings do not show which answer has the power state".to_owned());
-    }
-    draft.write(&LearnOptions::default()).map_err(|error| error.to_string())
 }

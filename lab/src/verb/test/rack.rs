@@ -12,7 +12,7 @@ use fencelab_transcript::actions::{ActionKind, MarkedAction};
 
 use super::drafts::RecordedDevices;
 use crate::exit::{ExitKind, VerbError};
-use crate::terminal::harmless;
+use crate::terminal::{harmless, print_notice};
 use crate::verb::replay::{ChosenRecording, RackClient};
 use crate::wire_marks;
 
@@ -41,7 +41,7 @@ impl RecordedRack<'_> {
         let mut sources =
             Vec::from_iter(self.recordings.iter().map(|it| RecordedDevices::new(folder, it, self.promise)));
         let first = self.recordings.iter().zip(&mut sources).map(|(recording, source)| {
-            next_device(recording, source).ok_or_else(|| match marked_switch(recording) {
+            next_device(recording, source, "").ok_or_else(|| match marked_switch(recording) {
                 Some(_) => source.explain_lack(self.path, self.words),
                 None => self.nothing_to_test(recording),
             })
@@ -73,13 +73,24 @@ impl RecordedRack<'_> {
                     complete_marked_job(device, recording, visit);
                 }
                 let took = begun.elapsed();
+                for (recording, source) in self.recordings.iter().zip(&sources) {
+                    for why in &source.rejections {
+                        print_notice(harmless(&format!("{} is replayed, because {why}", recording.name)));
+                    }
+                }
                 let run = command.find_restart(run, stop).map_err(|why| client.failure(&why))?;
                 return Ok(WorkingCommand { command, run, took });
             }
 
             let failure = first_failure.take().unwrap_or_else(|| self.explain_failure(&command, &run, idle));
+            let how = match idle {
+                Some(_) => "the command sent it no power command".to_owned(),
+                None => format!("the command did not work on it ({})", run.exit),
+            };
             let mut suspects = idle.into_iter().chain(0..sources.len());
-            match suspects.find_map(|at| Some((at, next_device(&self.recordings[at], &mut sources[at])?))) {
+            match suspects
+                .find_map(|at| Some((at, next_device(&self.recordings[at], &mut sources[at], &how)?)))
+            {
                 Some((at, device)) => command.devices[at] = device,
                 None => return Err(failure),
             }
@@ -147,8 +158,12 @@ fn marked_switch(chosen: &ChosenRecording) -> Option<(ActionKind, Option<String>
 }
 
 /// Returns the next device for a recording. If that device cannot say what the recorded requests do, the marks do.
-fn next_device(chosen: &ChosenRecording, source: &mut RecordedDevices) -> Option<TestedDevice> {
-    let spec = source.next()?;
+fn next_device(
+    chosen: &ChosenRecording,
+    source: &mut RecordedDevices,
+    failure: &str,
+) -> Option<TestedDevice> {
+    let spec = source.next_device(failure)?;
     let settings = Arc::clone(&chosen.client.settings);
     let mut device =
         TestedDevice::new(chosen.name.clone(), settings, chosen.recording.transcript.clone(), spec);

@@ -15,6 +15,16 @@ impl Site {
         site
     }
 
+    #[track_caller]
+    fn assert_can_be_contributed(&self) {
+        let facts = "--vendor Acme --model R4 --firmware 1 --licence CC0-1.0 --contributor Acme --keep-rest";
+        let line = format!(r#""$0" contribute my/web/*.jsonl --agent ./fence_web {facts}"#);
+
+        let run = self.fixture.run_command(&mut self.fixture.shell(&line));
+
+        run.assert_success().assert_prints("fence_web works on the cleaned device");
+    }
+
     fn test_off(&self, options: &str) -> Run {
         let case = "--suite properties --action off --power on --plug 3";
         self.fixture.run_with_report(&format!("test ./fence_web my/web {case} {options}"))
@@ -25,7 +35,7 @@ impl Site {
 fn a_replay_gives_a_verdict_that_says_what_is_left_out() {
     let site = Site::with_random_words();
 
-    site.run(AGREED).assert_success().assert_prints(REPLAY);
+    site.run(AGREED).assert_success().assert_prints(REPLAY).assert_prints("the template was not used: ");
 
     let run = site.fixture.run_with_report("test ./fence_web my/web --suite conformance --suite regression");
     run.assert_success().assert_prints("The draft leaves out other plugs");
@@ -67,12 +77,40 @@ fn an_unknown_state_that_counts_as_off_is_found_on_a_replay() {
 fn a_replay_can_be_contributed() {
     let site = Site::with_random_words();
     site.run(AGREED).assert_success().assert_prints("--agent ");
-    let facts = "--vendor Acme --model R4 --firmware 1 --licence CC0-1.0 --contributor Acme --keep-rest";
 
-    let line = format!(r#""$0" contribute my/web/*.jsonl --agent ./fence_web {facts}"#);
-    let run = site.fixture.run_command(&mut site.fixture.shell(&line));
+    site.assert_can_be_contributed();
+}
 
-    run.assert_success().assert_prints("fence_web works on the cleaned device");
+#[test]
+fn a_replay_of_an_agent_without_status_can_be_contributed() {
+    let site = Site::with_random_words();
+    site.fixture.edit("fence_web", "reboot status list-status", "");
+    site.fixture.edit("fence_web", r#"switch "$action""#, r#"put "$plug" "$action""#);
+    site.run(&format!("{AGREED} --state on")).assert_prints("my/web is ready");
+
+    site.assert_can_be_contributed();
+}
+
+#[test]
+fn a_replay_never_hides_a_command_for_a_plug_that_had_its_state_already() {
+    let site = Site::with_random_words();
+
+    let run = site.run_misbehaving("BEFORE", "on", "put 2 on");
+
+    run.assert_exit(Exit::Findings).assert_prints("`on` of plug 3 also sent a command for ANOTHER PLUG");
+    let learn = r#""$0" learn my/web/*.jsonl --agent ./fence_web -o again"#;
+    site.fixture.run_command(&mut site.fixture.shell(learn)).assert_prints("which a replay would hide");
+}
+
+#[test]
+fn a_value_that_may_be_secret_is_masked_and_the_draft_still_works() {
+    let site = Site::with_strip(&[(r"\d+)'", r"\d+)\?x=\w+'"), ("/outlets'", r"/outlets\?x=\w+'")]);
+    site.fixture.edit("fence_web", "$1 $2 HTTP", "$1 $2?x=Maple41Tq HTTP");
+
+    site.run(AGREED).assert_success().assert_prints("masked 1 value");
+
+    let mut search = site.fixture.shell("grep -rl Maple41Tq my");
+    assert_eq!(site.fixture.run_command(&mut search).stdout(), "");
 }
 
 #[test]

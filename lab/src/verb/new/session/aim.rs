@@ -1,6 +1,7 @@
 //! Looks at the recorded calls for signs that the agent aims at another plug than the one that it is given.
 
 use fencelab_devices::Power;
+use fencelab_learn::MAY_SWITCH_OTHERS;
 use fencelab_suites::Action;
 use fencelab_suites::draft_proof::Observation;
 use fencelab_transcript::{EventKind, MessageBody};
@@ -11,7 +12,7 @@ use crate::terminal::harmless_lines;
 use crate::verb::new::agent::lacks_plug_option;
 use crate::verb::new::listing;
 use crate::verb::new::plan::describe_plug;
-use crate::verb::new::plug_places::PlugCommands;
+use crate::verb::new::plug_places::{PlugCommands, PlugPlaces};
 use crate::verb::new::recorder::RecordedCall;
 use crate::verb::new::requests::{SentRequest, StatusRequests};
 
@@ -118,27 +119,64 @@ impl Session<'_> {
         let commands = [self.status_requests.commands(off, on), self.status_requests.commands(on, off)];
         let ids = if plug == self.plan.first_plug() { self.status_requests.ids() } else { &[] };
         self.commands.insert(plug.to_owned(), PlugCommands::new(plug, ids, commands, &places));
-        if self.watch.is_some() {
-            return Ok(());
-        }
 
-        self.check_aim(plug, Action::Off, off)?;
-        self.check_aim(plug, Action::On, on)?;
+        let doubt = if self.watch.is_some() {
+            self.describe_unseen_command(plug, off, on)
+        } else {
+            self.check_aim(plug, Action::Off, off)?;
+            self.check_aim(plug, Action::On, on)?;
+            self.describe_surplus(plug, &places, off, on)
+        };
+        let Some(words) = doubt else {
+            self.folder.notes.surplus.remove(plug);
+            return Ok(());
+        };
+
+        eprintln!("fencelab: warning: {}", harmless_lines(&words));
+        self.folder.notes.surplus.insert(plug.to_owned(), words);
+        for (_, transcript) in &mut self.recordings {
+            transcript.header.extra.insert(MAY_SWITCH_OTHERS.to_owned(), true.into());
+        }
+        Ok(())
+    }
+
+    /// Describes the requests of `off` that have no counterpart in `on`.
+    fn describe_surplus(
+        &self,
+        plug: &str,
+        places: &PlugPlaces,
+        off: &[SentRequest],
+        on: &[SentRequest],
+    ) -> Option<String> {
         let surplus = self.status_requests.find_surplus(off, on);
         let is_explained = |request: &&SentRequest| {
             places.name_same_plug(request, on) || on.iter().any(|it| it.words == request.words)
         };
-        if !plug.is_empty() && !surplus.iter().all(is_explained) {
-            let words = format!(
-                "`off` of plug {plug} sent more requests than `on`. Check that none of them switched ANOTHER PLUG:{}",
-                String::from_iter(surplus.into_iter().map(SentRequest::quote))
-            );
-            eprintln!("fencelab: warning: {}", harmless_lines(&words));
-            self.folder.notes.surplus.insert(plug.to_owned(), words);
-        } else {
-            self.folder.notes.surplus.remove(plug);
+        if plug.is_empty() || surplus.iter().all(is_explained) {
+            return None;
         }
-        Ok(())
+        Some(format!(
+            "`off` of plug {plug} sent more requests than `on`. Check that none of them switched ANOTHER PLUG:{}",
+            String::from_iter(surplus.into_iter().map(SentRequest::quote))
+        ))
+    }
+
+    /// Describes a command for another plug. The list cannot have shown it if that plug had the new state already.
+    fn describe_unseen_command(&self, plug: &str, off: &[SentRequest], on: &[SentRequest]) -> Option<String> {
+        [(Action::Off, off), (Action::On, on)].into_iter().find_map(|(action, call)| {
+            let [_, other] = self.find_other_plug(plug, call)?;
+            Some(format!(
+                "`{action}` of plug {plug} also sent a command for ANOTHER PLUG, which may have had that state already:{}",
+                other.quote()
+            ))
+        })
+    }
+
+    /// Returns a known command of a plug, and a request of a call that is the same for another plug.
+    fn find_other_plug<'a>(&'a self, plug: &str, call: &'a [SentRequest]) -> Option<[&'a SentRequest; 2]> {
+        let mut sent = self.status_requests.further(call);
+        sent.retain(|request| !request.is_refused);
+        self.commands.get(plug)?.find_other_plug(&sent)
     }
 
     /// Fails if a call has sent one of the known commands of its plug for another one, and no list can show that.
@@ -148,10 +186,7 @@ impl Session<'_> {
         action: Action,
         call: &[SentRequest],
     ) -> Result<(), VerbError> {
-        let commands = self.commands.get(plug).filter(|_| self.watch.is_none());
-        let mut sent = self.status_requests.further(call);
-        sent.retain(|request| !request.is_refused);
-        let found = commands.and_then(|commands| commands.find_other_plug(&sent));
+        let found = self.find_other_plug(plug, call).filter(|_| self.watch.is_none());
         let Some([own, other]) = found else { return Ok(()) };
 
         let words = format!(

@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::fault::Fault;
@@ -27,6 +27,7 @@ const REPORTS_OFF: AgentExit = AgentExit::Code(2);
 
 /// An agent, and a folder with its recordings.
 pub(super) struct AgentTrials {
+    pub(super) program: PathBuf,
     folder: TempDir,
     plan: Plan,
     processes: ProcessEnvironment,
@@ -58,7 +59,14 @@ impl AgentTrials {
         let processes = ProcessEnvironment::new(plan.warm, plan.real_time).ok()?.without_derived_runs();
         let second_plug = transcripts.iter().find_map(|named| plug_trial::second_plug_of(&named.transcript));
         let second_plug = second_plug.filter(|_| plug_trial::is_harmless());
-        Some(Self { folder, plan, processes, second_plug, first_pair: OnceCell::new() })
+        Some(Self {
+            program: program.to_owned(),
+            folder,
+            plan,
+            processes,
+            second_plug,
+            first_pair: OnceCell::new(),
+        })
     }
 
     /// Returns how the recorded actions go differently on a draft, or `None` if none can be repeated.
