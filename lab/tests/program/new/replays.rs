@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{AGREED, PASSWORD, Site};
+use super::{AGREED, PASSWORD, Site, USUAL};
 use crate::fixture::{Exit, Run};
 
 const REPLAY: &str = "the agent works on a replay of the recordings";
@@ -82,11 +82,12 @@ fn a_replay_can_be_contributed() {
 }
 
 #[test]
-fn a_replay_of_an_agent_without_status_can_be_contributed() {
-    let site = Site::with_random_words();
+fn the_folder_of_an_agent_without_status_can_be_contributed() {
+    let site = Site::new();
     site.fixture.edit("fence_web", "reboot status list-status", "");
     site.fixture.edit("fence_web", r#"switch "$action""#, r#"put "$plug" "$action""#);
-    site.run(&format!("{AGREED} --state on")).assert_prints("my/web is ready");
+    let options = format!("{USUAL} --ipport={}", site.port);
+    site.run_agent(&format!("{AGREED} --state on"), &options).assert_prints("my/web is ready");
 
     site.assert_can_be_contributed();
 }
