@@ -72,7 +72,7 @@ pub enum DraftKind {
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum TemplateFlaw {
     /// None could be learned.
-    #[error("{}", .0.cause())]
+    #[error("{}", describe_unlearned(.0))]
     Unlearned(Box<LearnError>),
     /// It answers a recorded request with another power, or switches another plug.
     #[error("it does not reproduce the recordings: {0}")]
@@ -86,6 +86,16 @@ pub enum TemplateFlaw {
     /// Faults that change its state would not reach the agent.
     #[error("the agent does not read the power state from the word in which it shows that state")]
     OtherState,
+}
+
+fn describe_unlearned(error: &LearnError) -> String {
+    match error {
+        // A replay needs the marks too, so it is the template that has found no commands between them.
+        LearnError::NoMarks => {
+            "fencelab finds no marked action whose dialogue it can split into commands".to_owned()
+        }
+        _ => error.cause(),
+    }
 }
 
 /// The reason why no draft was learned.
