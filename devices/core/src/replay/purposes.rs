@@ -12,18 +12,21 @@ use super::request::{Purpose, RecordedRequest, RequestKey};
 use super::table::{KnownEffect, RecordedCall};
 use crate::wording;
 
-/// Takes back the guess that a request is only a login, if an action that has worked has sent nothing else.
+/// Takes back the guess that a request is only a login, if no other request can have done the work of its action.
 ///
-/// Some devices take the login with every request, as an iLO does.
+/// Some devices take the login with every request, as an iLO does, and a command line may have a password.
 pub(super) fn correct_logins(requests: &mut [RecordedRequest], calls: &[RecordedCall<'_>]) {
-    let mut of_status = HashSet::new();
+    let statuses = calls.iter().filter(|(action, _)| action.found.is_some());
+    let sent = statuses.clone().flat_map(|(_, range)| &requests[range.clone()]);
+    let of_status = HashSet::<_>::from_iter(sent.clone().map(RecordedRequest::key));
+
     let mut working = HashSet::new();
-    for (_, range) in calls.iter().filter(|(action, _)| action.found.is_some()) {
-        let sent = &requests[range.clone()];
-        of_status.extend(sent.iter().map(RecordedRequest::key));
-        if sent.iter().all(|request| request.purpose == Purpose::Login) {
-            working.extend(sent.iter().filter(|it| carries_login(it)).map(RecordedRequest::key));
-        }
+    let has_both_powers =
+        statuses.clone().zip(statuses.skip(1)).any(|(one, next)| one.0.found != next.0.found);
+    if has_both_powers && varying(sent.clone()).is_empty()
+        || sent.clone().all(|it| it.purpose == Purpose::Login)
+    {
+        working.extend(sent.filter(|it| carries_login(it)).map(RecordedRequest::key));
     }
 
     for (_, range) in calls.iter().filter(|(action, _)| action.has_switched()) {
@@ -38,12 +41,12 @@ pub(super) fn correct_logins(requests: &mut [RecordedRequest], calls: &[Recorded
     }
 }
 
-/// Returns whether the device has accepted a request that has a secret, and may have any further content.
+/// Returns whether the device has accepted a request that has a secret and further content.
 fn carries_login(request: &RecordedRequest) -> bool {
     request.purpose == Purpose::Login
-        && request.writes
         && request.answer.is_some()
         && request.content.contains(PLACEHOLDER)
+        && request.content.contains(char::is_alphanumeric)
 }
 
 /// Sets the purposes of the requests of one action. Returns those after which the plug moves.
