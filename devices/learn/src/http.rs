@@ -5,7 +5,6 @@
 
 mod answer;
 mod audit;
-mod cycles;
 mod document;
 pub(crate) mod exchange;
 mod further_states;
@@ -22,6 +21,7 @@ mod response;
 mod rows;
 mod rule;
 pub(crate) mod tree;
+mod unconfirmed;
 mod write;
 mod xml_pattern;
 

@@ -10,7 +10,7 @@ use super::naming::{self, GeneralRequest};
 use super::page::PageLayout;
 use super::rows::{self, ListSearch, PlugRow};
 use super::rule::RequestText;
-use super::{MarkedRecording, cycles, further_states, plug_name};
+use super::{MarkedRecording, further_states, plug_name, unconfirmed};
 use crate::device::StateWords;
 use crate::dialogue::causes::{self, FoundOrders};
 use crate::dialogue::listing::{self, ListLayout};
@@ -126,6 +126,10 @@ pub(super) fn find<'a>(
     let read = read_keys(&steps);
     signs.sort_by_cached_key(|sign| (!read.contains(&sign.key), std::cmp::Reverse(uses(sign))));
     let Some(sign) = signs.first() else {
+        if let Some(orders) = unconfirmed::orders(&steps) {
+            let recorded = recorded_plugs(&steps, &orders);
+            return Ok(HttpFindings { steps, signs, orders, is_list: false, recorded });
+        }
         let why = signs::NOT_FOUND.to_owned();
         return Err(LearnError::NoStatus { plug: plug_name(first_act).to_owned(), why });
     };
@@ -161,7 +165,7 @@ pub(super) fn find<'a>(
         }
     }
     let mut orders = causes::find(&runs)?;
-    cycles::add(&steps, &mut orders);
+    unconfirmed::add_cycles(&steps, &mut orders);
     if orders.orders.is_empty() && orders.doubts.is_empty() {
         return Err(LearnError::NoOrder {
             plug: plug_name(first_act).to_owned(),

@@ -99,6 +99,11 @@ fn login_errors(login: &LearntLogin, refusals: &Refusals) -> Table {
 
 /// Adds the notes about the status and the orders.
 fn describe(found: &HttpFindings<'_>, model: &HttpModel<'_, '_>, notes: &mut Vec<LearnNote>) {
+    if found.signs.is_empty() {
+        let text = "no answer shows the power state, so the power commands were \
+             identified only by their names and the marked actions";
+        notes.push(LearnNote::new(Certainty::Unknown, "status", text));
+    }
     for plug in &found.recorded {
         let Some(sign) = found.signs.iter().find(|sign| sign.plug == *plug) else { continue };
         let shows =

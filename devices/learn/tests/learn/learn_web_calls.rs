@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{Credentials, Device, Fault, Power};
-use fencelab_learn::{Certainty, LearnOptions, LearnedDevice, NamedTranscript, ReplayDraft, learn};
+use fencelab_devices::{Credentials, Device, Power};
+use fencelab_learn::{Certainty, LearnOptions, LearnedDevice, NamedTranscript, learn};
 use fencelab_transcript::{EventKind, MessageBody};
 
 use crate::learn_console::says;
@@ -284,18 +284,11 @@ fn listed_plugs_that_the_draft_lacks_are_named() {
 }
 
 #[test]
-fn a_client_that_reads_no_state_gets_a_replay_that_shows_its_false_off() {
-    let recordings = switching(&[("POST /outlet/3/$S", "done")]);
-    assert!(learn(&recordings, &LearnOptions::default()).unwrap_err().is_of_template());
-    let replay = ReplayDraft::new(&recordings).unwrap().write(&LearnOptions::default()).unwrap();
+fn a_client_that_reads_no_state_is_learnt_by_the_words_of_its_commands() {
+    let mut device = draft(&switching(&[("POST /outlet/3/$S", "done")]));
 
-    for (faults, power) in [("", Power::Off), ("not-done@off", Power::On)] {
-        let mut device = Device::new(Arc::clone(&replay.spec), &Credentials::default(), 1);
-        device.set_faults(Fault::parse_all(faults).unwrap());
-
-        assert_eq!(content(&mut device, "POST /outlet/3/off"), "done");
-        assert_eq!(device.plant().plugs()[0].power(), power, "{faults}");
-    }
+    ask(&mut device, "POST /outlet/2/off");
+    assert_eq!(device.plant().plugs()[0].power(), Power::Off);
 }
 
 #[test]
