@@ -227,6 +227,8 @@ impl Report {
             "some cases were run only on other devices, and it is unsafe on one of those"
         } else if is_whole && coverage.is_some_and(lacks_unknown_state) {
             "the draft cannot show a state that is neither on nor off, which many agents take for off"
+        } else if is_whole && coverage.is_some_and(lacks_refusal) {
+            "the draft cannot refuse a power command, which is all that a command with --no-wait must notice"
         } else if is_whole && !has_fenced && is_command {
             "no case has shown that the command works"
         } else if is_whole && !has_fenced {
@@ -247,6 +249,12 @@ impl Report {
 fn lacks_unknown_state(coverage: &CaseCoverage) -> bool {
     coverage.left_out_faults.contains(FaultKind::StateUnknown.entry().name)
         && coverage.promise != Some(CommandPromise::Accepted)
+}
+
+/// Returns whether the main check of a command that does not wait could not be run.
+fn lacks_refusal(coverage: &CaseCoverage) -> bool {
+    coverage.left_out_faults.contains(FaultKind::Error(String::new()).entry().name)
+        && coverage.promise == Some(CommandPromise::Accepted)
 }
 
 const SECOND_PLUG_ADVICE: [&str; 2] = [
@@ -492,6 +500,21 @@ mod tests {
             Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
 
         assert_eq!(report.verdicts()[0].safety, Safety::Undecided);
+    }
+
+    #[test]
+    fn a_command_that_does_not_wait_is_safe_only_if_the_draft_can_refuse() {
+        for (left_out, expected) in [("error", Safety::Undecided), ("state-unknown", Safety::Safe)] {
+            let mut cell = ReportCell::new("a", "my/x", Suite::Properties, Property::EveryAction.name());
+            cell.verdict = Verdict::Pass;
+            let mut coverage = CaseCoverage::new("a", "my/x");
+            (coverage.planned, coverage.played, coverage.promise) = (1, 1, Some(CommandPromise::Accepted));
+            coverage.left_out_faults.insert(left_out.to_owned());
+            let report =
+                Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
+
+            assert_eq!(report.verdicts()[0].safety, expected, "{left_out}");
+        }
     }
 
     #[test]
