@@ -288,8 +288,10 @@ fn a_recorded_tool_gets_signals_and_ends_as_it_would_without_the_recorder() {
 fn what_a_recorder_starts_ends_with_it() {
     let fixture = Fixture::new();
     fixture.write_program("tool", "#!/bin/sh\ntrap '' TERM\necho ready\nexec sleep 9000\n");
-    fixture
-        .write_program("agent", "#!/bin/sh\n(setsid sleep 9000 &)\n[ $1 = leaves ] || ./tool\necho ready\n");
+    fixture.write_program(
+        "agent",
+        "#!/bin/sh\n(setsid sleep 9000 &)\n[ $1 = leaves ] && echo ready || ./tool\n",
+    );
     for link in ["command --device ./tool", "raw --device 127.0.0.1:1"] {
         for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGKILL)] {
             let how = if signal.is_some() { "stays" } else { "leaves" };
