@@ -58,20 +58,19 @@ impl LoginPolicy {
     }
 
     fn config(self, key_login: Option<&KeyLogin>) -> Config {
-        Config {
-            server_id: SshId::Standard(Cow::Borrowed("SSH-2.0-fencelab")),
-            methods: client::methods(key_login),
-            // The library would wait in real time. A password takes its delay on the device's clock.
-            auth_rejection_time: Duration::ZERO,
-            // A client first asks for the available methods, which counts as a wrong password.
-            max_auth_attempts: usize::try_from(self.tries).unwrap_or(usize::MAX).saturating_add(1),
-            keys: ssh::keys(),
-            preferred: ssh::server(),
-            limits: Limits::default(),
-            // The device decides how long a client may be idle.
-            inactivity_timeout: None,
-            ..Config::default()
-        }
+        let mut config = Config::default();
+        config.server_id = SshId::Standard(Cow::Borrowed("SSH-2.0-fencelab"));
+        config.methods = client::methods(key_login);
+        // The library would wait in real time. A password takes its delay on the device's clock.
+        config.auth_rejection_time = Duration::ZERO;
+        // A client first asks for the available methods, which counts as a wrong password.
+        config.max_auth_attempts = usize::try_from(self.tries).unwrap_or(usize::MAX).saturating_add(1);
+        config.keys = ssh::keys();
+        config.preferred = ssh::server();
+        config.limits = Limits::default();
+        // The device decides how long a client may be idle.
+        config.inactivity_timeout = None;
+        config
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{Excuse, Finding, Harm, RECORDING, Report, SafetyRating, SafetyVerdict, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::agent_label;
 use crate::conclusion::{Answer, Conclusion};
@@ -168,7 +168,7 @@ fn describe_accepted(findings: &[&Finding]) -> String {
 }
 
 /// Renders a text whose code stands between backticks.
-pub(super) fn with_code(text: &str) -> Markup {
+pub(super) fn with_code(text: &str) -> Html {
     html! { @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 

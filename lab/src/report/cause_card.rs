@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_suites::{BreachClass, Finding, Harm, Report, SourcePlace};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::matrix::FindingAnchors;
 use super::{advice, agent_label, answer, cause_list, finding_card, place, source_page};
@@ -19,7 +19,7 @@ const LISTED: usize = 4;
 const NAMED: usize = 2;
 
 /// Renders the groups of one section. The first finding of a group is its gravest one.
-pub(super) fn render_all(report: &Report, anchors: &FindingAnchors<'_>, groups: &[Vec<&Finding>]) -> Markup {
+pub(super) fn render_all(report: &Report, anchors: &FindingAnchors<'_>, groups: &[Vec<&Finding>]) -> Html {
     html! {
         @for (index, findings) in groups.iter().enumerate() {
             @if let Some(first) = findings.first() {
@@ -45,7 +45,7 @@ pub(super) fn look(finding: &Finding) -> &'static str {
     }
 }
 
-fn heading(first: &Finding, findings: &[&Finding]) -> Markup {
+fn heading(first: &Finding, findings: &[&Finding]) -> Html {
     let agents = findings.iter().map(|finding| agent_label(&finding.agent).0).collect();
     let devices = findings.iter().map(|finding| finding.device.clone()).collect();
     html! {
@@ -70,7 +70,7 @@ fn names(names: BTreeSet<String>, noun: &str) -> String {
     if names.len() > NAMED { counted(names.len(), noun) } else { Vec::from_iter(names).join(" and ") }
 }
 
-fn explanation(report: &Report, first: &Finding) -> Markup {
+fn explanation(report: &Report, first: &Finding) -> Html {
     html! {
         dl {
             dt { "seen" } dd { (first.evidence) }
@@ -88,7 +88,7 @@ fn explanation(report: &Report, first: &Finding) -> Markup {
     }
 }
 
-fn excerpt(source_place: &SourcePlace) -> Markup {
+fn excerpt(source_place: &SourcePlace) -> Html {
     let rows = place::excerpt(source_place);
     html! {
         @if !rows.is_empty() {
@@ -103,7 +103,7 @@ fn list(
     first: &Finding,
     findings: &[&Finding],
     opens_first: bool,
-) -> Markup {
+) -> Html {
     let card =
         |finding: &Finding, open| finding_card::render(finding, first, report, anchors.get(finding), open);
     let (listed, rest) = findings.split_at(findings.len().min(LISTED));

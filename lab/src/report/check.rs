@@ -6,7 +6,7 @@ use fencelab_check::{
     CheckFinding, CheckReport, CheckVerdict, FencingRoute, FixCommands, NodeFenceability, NodeReport,
     RouteDevice, Severity,
 };
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::answer::with_code;
 use super::{fencings, page};
@@ -51,7 +51,7 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
         Vec::from_iter(report.findings.iter().filter(|finding| finding.severity != Severity::Note));
     let notes = Vec::from_iter(report.shown_notes());
     let body = html! {
-        style { (PreEscaped(STYLE)) }
+        style { (Html::from_already_escaped_const(STYLE)) }
         (page::head(&title, &html! { "fencelab check of " (source) }, (verdict, &report.summary())))
         div.card.(verdict) {
             h3 { (answer.what) }
@@ -86,7 +86,7 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
     page::render(&title, body)
 }
 
-fn card(finding: &CheckFinding) -> Markup {
+fn card(finding: &CheckFinding) -> Html {
     let look = if finding.accepted { "plain" } else { severity_class(finding.severity) };
     html! {
         details.card.(look) open[!finding.is_common()] {
@@ -97,7 +97,7 @@ fn card(finding: &CheckFinding) -> Markup {
     }
 }
 
-fn plan(report: &CheckReport) -> Markup {
+fn plan(report: &CheckReport) -> Html {
     let (plan, decisions) = (&report.plan, report.shown_decisions());
     html! {
         @if !decisions.is_empty() {
@@ -112,7 +112,7 @@ fn plan(report: &CheckReport) -> Markup {
     }
 }
 
-fn commands(commands: &FixCommands) -> Markup {
+fn commands(commands: &FixCommands) -> Html {
     html! {
         @if !commands.pcs.is_empty() { (page::copyable("fix", &commands.pcs.join("\n"))) }
         @if !commands.crm.is_empty() {
@@ -126,7 +126,7 @@ fn route_height(devices: usize) -> usize {
     HEADING + devices * (DEVICE_HEIGHT + PADDING)
 }
 
-fn drawing(report: &CheckReport) -> Markup {
+fn drawing(report: &CheckReport) -> Html {
     let routes = report.nodes.iter().map(|node| node.routes.len()).max().unwrap_or(0);
     let longest = report.nodes.iter().filter_map(|node| node.worst_seconds).max().unwrap_or(0).max(1);
     let mut rows = Vec::new();
@@ -157,14 +157,14 @@ fn shifted(x: usize, y: usize) -> String {
 }
 
 /// Draws a line of text at the height `y`, cut to a number of `characters`. The whole text shows as a tooltip.
-fn label(class: &str, y: usize, characters: usize, text: &str) -> Markup {
+fn label(class: &str, y: usize, characters: usize, text: &str) -> Html {
     let is_cut = text.chars().count() > characters;
     let shown =
         if is_cut { text.chars().take(characters - 1).collect::<String>() + "…" } else { text.to_owned() };
     html! { text class=(class) x="10" y=(y) { (shown) @if is_cut { title { (text) } } } }
 }
 
-fn node_box(node: &NodeReport, longest: u64) -> Markup {
+fn node_box(node: &NodeReport, longest: u64) -> Html {
     let (look, state) = match node.fenceable {
         NodeFenceability::Yes if node.others_keep_quorum == Some(false) => ("bad", "its loss ends quorum"),
         NodeFenceability::Yes => ("good", "can be fenced"),
@@ -185,7 +185,7 @@ fn node_box(node: &NodeReport, longest: u64) -> Markup {
     }
 }
 
-fn route_box(report: &CheckReport, node: &NodeReport, route: &FencingRoute, position: usize) -> Markup {
+fn route_box(report: &CheckReport, node: &NodeReport, route: &FencingRoute, position: usize) -> Html {
     let middle = route_height(1) / 2;
     html! {
         path d=(format!("M4 {middle}h{}m-6 -4l6 4l-6 4", ARROW - 8)) {}
@@ -200,7 +200,7 @@ fn route_box(report: &CheckReport, node: &NodeReport, route: &FencingRoute, posi
     }
 }
 
-fn device_box(report: &CheckReport, node: &NodeReport, device: &RouteDevice) -> Markup {
+fn device_box(report: &CheckReport, node: &NodeReport, device: &RouteDevice) -> Html {
     let is_about = |finding: &&CheckFinding| {
         !finding.accepted
             && finding.devices.contains(&device.id)

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Report, ReportCell, SubjectKind, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::grid::GridColumn;
 use super::matrix::{self, FindingAnchors};
@@ -75,7 +75,7 @@ fn count<'a>(cells: impl IntoIterator<Item = &'a ReportCell>) -> StateCounts {
 }
 
 /// Renders the numbers of checks as items of a list.
-pub(super) fn totals(report: &Report) -> Markup {
+pub(super) fn totals(report: &Report) -> Html {
     html! {
         @for (index, (state, number)) in count(&report.cells).into_iter().enumerate() {
             @let noun = if index > 0 { " " } else if number == 1 { " check " } else { " checks " };
@@ -85,7 +85,7 @@ pub(super) fn totals(report: &Report) -> Markup {
 }
 
 /// Renders the section. One agent on one device needs only one table.
-pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Markup {
+pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Html {
     let report = &outcome.report;
     let subject = report.subject_kind();
     let rows = outcome.rows();
@@ -122,7 +122,7 @@ pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Mark
 }
 
 /// Renders the gravest result among the cells of one property or suite, with the reason if it was not observed.
-fn result_row(column: GridColumn, subject: SubjectKind, cells: &[&ReportCell], link: &str) -> Markup {
+fn result_row(column: GridColumn, subject: SubjectKind, cells: &[&ReportCell], link: &str) -> Html {
     let Some(gravest) = cells.iter().min_by_key(|cell| CheckState::of(cell)) else { return html! {} };
     let state = CheckState::of(gravest);
     let (look, name) = (state.css_class(), state.name());
@@ -148,11 +148,11 @@ fn result_row(column: GridColumn, subject: SubjectKind, cells: &[&ReportCell], l
     }
 }
 
-fn state_titles(states: &[CheckState]) -> Markup {
+fn state_titles(states: &[CheckState]) -> Html {
     html! { @for state in states { th.number { (state.name()) } } }
 }
 
-fn state_numbers(states: &[CheckState], counts: &StateCounts) -> Markup {
+fn state_numbers(states: &[CheckState], counts: &StateCounts) -> Html {
     html! {
         @for state in states {
             td.number.(state.css_class()) { @if let Some(number) = counts.get(state) { (thousands(*number)) } }
@@ -161,7 +161,7 @@ fn state_numbers(states: &[CheckState], counts: &StateCounts) -> Markup {
 }
 
 /// Renders why checks were not observed, with the most frequent reason first.
-fn reasons(report: &Report) -> Markup {
+fn reasons(report: &Report) -> Html {
     let mut by_reason: BTreeMap<&str, Vec<&ReportCell>> = BTreeMap::new();
     for cell in report.cells.iter().filter(|cell| !cell.skipped) {
         if let Verdict::NotRun(why) = &cell.verdict {
@@ -186,7 +186,7 @@ fn reasons(report: &Report) -> Markup {
 }
 
 /// Renders a row for each agent, the one with the most broken checks first.
-fn agents(report: &Report, states: &[CheckState]) -> Markup {
+fn agents(report: &Report, states: &[CheckState]) -> Html {
     let mut by_agent: BTreeMap<&str, Vec<&ReportCell>> = BTreeMap::new();
     for cell in &report.cells {
         by_agent.entry(&cell.agent).or_default().push(cell);

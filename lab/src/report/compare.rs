@@ -237,7 +237,7 @@ fn html(sides: &ComparedReports, comparison: &ReportComparison) -> String {
 /// How many findings of a status are unfolded, if they are worse.
 const UNFOLDED: usize = 4;
 
-fn card(entry: &ComparedFinding, open: bool) -> maud::Markup {
+fn card(entry: &ComparedFinding, open: bool) -> maud::Html {
     let finding = entry.finding;
     let (look, edge) = match entry.status {
         _ if entry.worse => ("bad", ""),

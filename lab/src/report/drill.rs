@@ -11,7 +11,7 @@ use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_drill::{DrillReport, DrillVerdict, ScenarioReport, ScenarioVerdict};
 use fencelab_host::terminal::harmless_lines;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use quick_junit::{TestCaseStatus, TestSuite};
 
 use super::answer::with_code;
@@ -105,7 +105,7 @@ pub(crate) fn html(report: &DrillReport) -> String {
     scenarios.sort_by_key(|scenario| scenario.verdict != ScenarioVerdict::Failed);
 
     let body = html! {
-        style { (PreEscaped(lanes::STYLE)) (PreEscaped(services::STYLE)) }
+        style { (Html::from_already_escaped_const(lanes::STYLE)) (Html::from_already_escaped_const(services::STYLE)) }
         (page::head(&title, &html! { (report.nodes.join(", ")) }, (look, report.label())))
         div.card.(look) {
             @if let Some(comparison) = comparison(report) { p { b { (comparison) } } }
@@ -124,7 +124,7 @@ pub(crate) fn html(report: &DrillReport) -> String {
 }
 
 /// Renders advice, with one button for each run of commands.
-fn advice(text: &str) -> Markup {
+fn advice(text: &str) -> Html {
     let lines = Vec::from_iter(text.lines());
     html! {
         @for part in lines.chunk_by(|left, right| is_command(left) && is_command(right)) {
@@ -138,7 +138,7 @@ fn is_command(line: &str) -> bool {
     ["pcs ", "crm ", "cibadmin "].iter().any(|program| line.starts_with(program))
 }
 
-fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {
+fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Html {
     let look = match scenario.verdict {
         ScenarioVerdict::Survived => "good",
         ScenarioVerdict::Failed => "bad",

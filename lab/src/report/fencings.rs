@@ -1,7 +1,7 @@
 //! Draws the fencings that `fencelab check` found in logs, each as a timeline with its causes.
 
 use fencelab_check::{FencingOutcome, FencingStep, LogLine, LoggedCause, LoggedFencing, StepKind};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::answer::with_code;
 
@@ -31,17 +31,17 @@ ol.steps summary:hover { text-decoration: underline dotted; }
 const OPEN_MAX: usize = 5;
 
 /// Renders the part of the page that explains the logs.
-pub(super) fn section(fencings: &[LoggedFencing]) -> Markup {
+pub(super) fn section(fencings: &[LoggedFencing]) -> Html {
     html! {
         @if !fencings.is_empty() {
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped_const(STYLE)) }
             h2 { "What the logs show" }
             @for fencing in fencings { (card(fencing, fencings.len() <= OPEN_MAX)) }
         }
     }
 }
 
-fn card(fencing: &LoggedFencing, is_open: bool) -> Markup {
+fn card(fencing: &LoggedFencing, is_open: bool) -> Html {
     let look = match fencing.outcome {
         _ if fencing.recovered => "odd",
         FencingOutcome::Succeeded | FencingOutcome::Confirmed if fencing.causes.is_empty() => "good",
@@ -63,7 +63,7 @@ fn card(fencing: &LoggedFencing, is_open: bool) -> Markup {
     }
 }
 
-fn cause(heading: &str, cause: &LoggedCause) -> Markup {
+fn cause(heading: &str, cause: &LoggedCause) -> Html {
     html! {
         div {
             h4 { (heading) span.tag { (cause.kind.name()) } }
@@ -77,7 +77,7 @@ fn cause(heading: &str, cause: &LoggedCause) -> Markup {
     }
 }
 
-fn lines(lines: &[LogLine]) -> Markup {
+fn lines(lines: &[LogLine]) -> Html {
     html! { pre.lines { @for line in lines { span title=(line.source) { (line.text) } } } }
 }
 
@@ -92,7 +92,7 @@ fn mark(step: &FencingStep) -> (&'static str, &'static str) {
 }
 
 /// Draws the steps to scale, with one lane for each node that logged some.
-fn lanes(steps: &[FencingStep]) -> Markup {
+fn lanes(steps: &[FencingStep]) -> Html {
     let span = steps.iter().filter_map(|step| step.seconds).max().unwrap_or(0);
     let mut nodes: Vec<_> =
         steps.iter().filter(|step| step.seconds.is_some()).map(|step| step.node.as_deref()).collect();
@@ -113,7 +113,7 @@ fn lanes(steps: &[FencingStep]) -> Markup {
 }
 
 /// Draws the steps of one node. Those of the same second fan out towards the middle, so that each stays visible.
-fn lane(steps: &[&FencingStep], span: i64) -> Markup {
+fn lane(steps: &[&FencingStep], span: i64) -> Html {
     html! {
         div.lane {
             @for same_second in steps.chunk_by(|a, b| a.seconds == b.seconds) {
@@ -130,7 +130,7 @@ fn lane(steps: &[&FencingStep], span: i64) -> Markup {
     }
 }
 
-fn row(step: &FencingStep) -> Markup {
+fn row(step: &FencingStep) -> Html {
     let (class, sign) = mark(step);
     let clock = step.time.as_deref().and_then(|time| time.rsplit(' ').next());
     html! {

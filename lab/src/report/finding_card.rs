@@ -2,7 +2,7 @@
 //! state of the plugs, the dialogue, and how to reproduce it.
 
 use fencelab_suites::{AgentCall, Finding, Report, SubjectKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
 use super::{
@@ -17,13 +17,7 @@ const ANSWERS: usize = 12;
 const OPEN_LINES: usize = 40;
 
 /// Renders the card, open or folded. It does not repeat what the cause shows of `first`. `anchor` is the target of links.
-pub(super) fn render(
-    finding: &Finding,
-    first: &Finding,
-    report: &Report,
-    anchor: &str,
-    open: bool,
-) -> Markup {
+pub(super) fn render(finding: &Finding, first: &Finding, report: &Report, anchor: &str, open: bool) -> Html {
     let (name, origin) = agent_label(&finding.agent);
     if finding.is_static() {
         return html! {
@@ -65,7 +59,7 @@ pub(super) fn render(
     }
 }
 
-fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
+fn facts(finding: &Finding, first: &Finding, report: &Report) -> Html {
     let should = advice::for_finding(finding).should;
     let circumstances = finding_text::circumstances(finding);
     html! {
@@ -93,7 +87,7 @@ fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
     }
 }
 
-fn call(call: &AgentCall) -> Markup {
+fn call(call: &AgentCall) -> Html {
     html! {
         code { (call.command.join(" ")) }
         @if !call.stdin.is_empty() { ", with " code { (call.stdin.join(" ")) } " on standard input, one per line" }
@@ -101,7 +95,7 @@ fn call(call: &AgentCall) -> Markup {
 }
 
 /// Renders what the device had reported about the plugs.
-fn evidence(finding: &Finding) -> Markup {
+fn evidence(finding: &Finding) -> Html {
     let reported: Vec<_> =
         finding.told.iter().filter(|reported| marked_dialogue::is_relevant(finding, reported)).collect();
     let omitted = reported.len().saturating_sub(ANSWERS);
@@ -123,7 +117,7 @@ fn evidence(finding: &Finding) -> Markup {
 }
 
 /// Renders the dialogue, which is open if it is short and folded if it is long.
-fn dialogue(lines: &[MarkedLine], subject: SubjectKind) -> Markup {
+fn dialogue(lines: &[MarkedLine], subject: SubjectKind) -> Html {
     html! {
         details open[lines.len() <= OPEN_LINES] {
             summary { "Dialogue, " (lines.len()) " lines" }
@@ -132,7 +126,7 @@ fn dialogue(lines: &[MarkedLine], subject: SubjectKind) -> Markup {
     }
 }
 
-fn row(line: &MarkedLine, subject: SubjectKind) -> Markup {
+fn row(line: &MarkedLine, subject: SubjectKind) -> Html {
     let look = match line.sign {
         LineRole::Plain => "",
         LineRole::Evidence => "evidence",
@@ -161,7 +155,7 @@ fn row(line: &MarkedLine, subject: SubjectKind) -> Markup {
     }
 }
 
-fn marked(text: &str, mark: &std::ops::Range<usize>) -> Markup {
+fn marked(text: &str, mark: &std::ops::Range<usize>) -> Html {
     let (before, marked, after) = highlight::split_at_range(text, mark);
     html! { (before) @if !marked.is_empty() { mark { (marked) } } (after) }
 }

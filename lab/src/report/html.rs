@@ -1,7 +1,7 @@
 //! Renders the outcome of a run as one HTML page: the verdict and whether the run was complete, then the causes, then the coverage.
 
 use fencelab_suites::{BreachClass, Finding};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::answer::PairAnswer;
 use super::matrix::{self, FindingAnchors};
@@ -81,7 +81,7 @@ fn sections(outcome: &RunOutcome) -> Vec<CauseSection<'_>> {
 }
 
 /// Renders the conclusion. The page has room for the answer of every agent and device.
-fn verdict(conclusion: &Conclusion, pairs: &[PairAnswer]) -> Markup {
+fn verdict(conclusion: &Conclusion, pairs: &[PairAnswer]) -> Html {
     let (title, sentence) = conclusion.headline.split_once(". ").unwrap_or((&conclusion.headline, ""));
     html! {
         h1 { (title) }
@@ -103,7 +103,7 @@ fn verdict(conclusion: &Conclusion, pairs: &[PairAnswer]) -> Markup {
 }
 
 /// Renders whether the run was complete, and everything else that limits the verdict.
-fn notes(outcome: &RunOutcome) -> Markup {
+fn notes(outcome: &RunOutcome) -> Html {
     let report = &outcome.report;
     let is_complete = report.fixed_set && report.coverage.iter().all(|pair| pair.played >= pair.planned);
     let is_narrowed = report.coverage.iter().any(|pair| pair.narrowed);
@@ -136,7 +136,7 @@ fn notes(outcome: &RunOutcome) -> Markup {
     }
 }
 
-fn figures(outcome: &RunOutcome) -> Markup {
+fn figures(outcome: &RunOutcome) -> Html {
     let report = &outcome.report;
     let share = SourceShare::of(report.sources.iter().filter(|file| !file.library));
     html! {
@@ -148,7 +148,7 @@ fn figures(outcome: &RunOutcome) -> Markup {
     }
 }
 
-fn about(outcome: &RunOutcome) -> Markup {
+fn about(outcome: &RunOutcome) -> Html {
     let report = &outcome.report;
     html! {
         h2 id="run" { "About this run" }

@@ -3,7 +3,7 @@
 use fencelab_devices::Power;
 use fencelab_hardware::NodeStatus;
 use fencelab_suites::model::timeline::WitnessLog;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{page, timeline};
 
@@ -59,7 +59,7 @@ pub(crate) fn render(nodes: &[NodeStatus], devices: &[DeviceCard], hidden: usize
     page::frame(&format!("{name} - fencelab"), body, &[SCRIPT], "; connect-src 'self'")
 }
 
-fn node(status: &NodeStatus) -> Markup {
+fn node(status: &NodeStatus) -> Html {
     html! {
         section.plate {
             h3 { (status.node) " " (pill(status.power)) }
@@ -82,6 +82,6 @@ fn node(status: &NodeStatus) -> Markup {
     }
 }
 
-fn pill(power: Option<Power>) -> Markup {
+fn pill(power: Option<Power>) -> Html {
     html! { span.pill.(state_name(power)) { (state_name(power)) } }
 }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use fencelab_suites::Finding;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::agent_label;
 use super::grid::{GridColumn, GridRow, GridSquare};
@@ -84,11 +84,7 @@ impl<'a> FindingAnchors<'a> {
 }
 
 /// Renders the table with its filter and legend. The rows with findings come first.
-pub(super) fn render(
-    outcome: &RunOutcome,
-    mut rows: Vec<GridRow<'_>>,
-    anchors: &FindingAnchors<'_>,
-) -> Markup {
+pub(super) fn render(outcome: &RunOutcome, mut rows: Vec<GridRow<'_>>, anchors: &FindingAnchors<'_>) -> Html {
     let columns = outcome.columns();
     rows.sort_by_cached_key(|row| {
         (
@@ -132,7 +128,7 @@ pub(super) fn render(
 }
 
 /// Renders the name of an agent as a cell of a table.
-pub(super) fn agent_cell(label: &str) -> Markup {
+pub(super) fn agent_cell(label: &str) -> Html {
     let (name, origin) = agent_label(label);
     html! { td title=(label) { (name) @if origin != "external" { span.tag { (origin) } } } }
 }
@@ -143,7 +139,7 @@ fn cell(
     row: &GridRow<'_>,
     column: GridColumn,
     square: GridSquare,
-) -> Markup {
+) -> Html {
     let name = column.name();
     html! {
         @if square.holds() {

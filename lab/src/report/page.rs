@@ -2,7 +2,7 @@
 //! constants of this program.
 
 use fencelab_host::terminal::harmless_page;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::stylesheet;
 
@@ -34,19 +34,19 @@ unfold();
 ";
 
 /// Renders a whole page.
-pub(super) fn render(title: &str, body: Markup) -> String {
+pub(super) fn render(title: &str, body: Html) -> String {
     frame(title, body, &[SCRIPT], "")
 }
 
 /// Renders a whole page with one more script.
-pub(super) fn render_with(title: &str, body: Markup, script: &'static str) -> String {
+pub(super) fn render_with(title: &str, body: Html, script: &'static str) -> String {
     frame(title, body, &[SCRIPT, script], "")
 }
 
 /// Renders a whole page with only these scripts. `allowed` is added to the content security policy.
 ///
 /// Invisible characters are spelled out, because a name with U+202E could look like another one.
-pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed: &str) -> String {
+pub(super) fn frame(title: &str, body: Html, scripts: &[&'static str], allowed: &str) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -55,11 +55,11 @@ pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed
                 meta http-equiv="Content-Security-Policy" content={ (POLICY) (allowed) };
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(stylesheet::SHEET)) }
+                style { (Html::from_already_escaped_const(stylesheet::SHEET)) }
             }
             body {
                 main { (body) }
-                @for code in scripts { script { (PreEscaped(code)) } }
+                @for code in scripts { script { (Html::from_already_escaped_const(code)) } }
             }
         }
     };
@@ -67,7 +67,7 @@ pub(super) fn frame(title: &str, body: Markup, scripts: &[&'static str], allowed
 }
 
 /// Renders the heading of a page: its subject, how it was made, and the verdict.
-pub(super) fn head(name: &str, subtitle: &Markup, (look, verdict): (&str, &str)) -> Markup {
+pub(super) fn head(name: &str, subtitle: &Html, (look, verdict): (&str, &str)) -> Html {
     html! {
         div.top {
             div { h1 { (name) } p.faint { (subtitle) } }
@@ -77,12 +77,12 @@ pub(super) fn head(name: &str, subtitle: &Markup, (look, verdict): (&str, &str))
 }
 
 /// Renders a row of numbers with their labels.
-pub(super) fn tiles(tiles: &[(String, &str)]) -> Markup {
+pub(super) fn tiles(tiles: &[(String, &str)]) -> Html {
     html! { div.tiles { @for (value, name) in tiles { div.tile { b { (value) } span.faint { (name) } } } } }
 }
 
 /// Renders a block of text with a button that copies it.
-pub(super) fn copyable(class: &str, text: &str) -> Markup {
+pub(super) fn copyable(class: &str, text: &str) -> Html {
     html! { div.copied { pre.(class) { (text) } button.copy type="button" { "copy" } } }
 }
 
@@ -100,7 +100,7 @@ pub(super) fn percent(value: f64) -> String {
 }
 
 /// Renders the footer of a page.
-pub(super) fn foot() -> Markup {
+pub(super) fn foot() -> Html {
     html! {
         footer {
             "fencelab " (env!("CARGO_PKG_VERSION")) ". Verdicts are based on the true power state, not on the reported one."

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Finding, Report, SourceCoverage, SourcePlace, StatementCoverage};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::matrix::FindingAnchors;
 use super::source_share::{self, SourceShare};
@@ -32,7 +32,7 @@ fn find_file(report: &Report, path: &str, line: u32, context: &[(u32, String)]) 
 }
 
 /// Renders the name of a line, as a link if the page has its file.
-fn link(report: &Report, path: &str, line: u32, context: &[(u32, String)]) -> Markup {
+fn link(report: &Report, path: &str, line: u32, context: &[(u32, String)]) -> Html {
     let name = format!("{}:{line}", place::shown_path(path));
     html! {
         @match find_file(report, path, line, context) {
@@ -43,12 +43,12 @@ fn link(report: &Report, path: &str, line: u32, context: &[(u32, String)]) -> Ma
 }
 
 /// Renders the place of a finding, with a link to its line.
-pub(super) fn place_link(report: &Report, place: &SourcePlace) -> Markup {
+pub(super) fn place_link(report: &Report, place: &SourcePlace) -> Html {
     html! { (link(report, &place.path, place.line, &place.context)) (place::surroundings(place)) }
 }
 
 /// Renders the list of the changed lines that no case has reached.
-pub(super) fn unreached_lines(report: &Report) -> Markup {
+pub(super) fn unreached_lines(report: &Report) -> Html {
     html! {
         @if !report.unreached.is_empty() {
             h2 id="unreached" { (unreached::title(report)) }
@@ -66,7 +66,7 @@ pub(super) fn has_content(report: &Report) -> bool {
 }
 
 /// Renders every source file, folded. `first_findings` are the first findings of all causes.
-pub(super) fn render(report: &Report, first_findings: &[&Finding], anchors: &FindingAnchors<'_>) -> Markup {
+pub(super) fn render(report: &Report, first_findings: &[&Finding], anchors: &FindingAnchors<'_>) -> Html {
     let mut causes: BTreeMap<(usize, u32), Vec<&Finding>> = BTreeMap::new();
     for finding in first_findings {
         let Some(place) = &finding.place else { continue };

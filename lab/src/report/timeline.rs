@@ -6,7 +6,7 @@ use std::time::Duration;
 use fencelab_devices::Power;
 use fencelab_suites::model::timeline::WitnessLog;
 use fencelab_suites::{Finding, ReportedState};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::live::state_name;
 use super::marked_dialogue::{is_untrue, reported_name};
@@ -38,7 +38,7 @@ impl TimeAxis {
     }
 
     /// Draws the ticks below `y`, each with the label of its time.
-    fn draw(&self, y: f64, label: impl Fn(f64) -> String) -> Markup {
+    fn draw(&self, y: f64, label: impl Fn(f64) -> String) -> Html {
         html! {
             @for (index, at) in self.ticks().into_iter().enumerate() {
                 @let x = self.x(at);
@@ -60,7 +60,7 @@ impl TimeAxis {
 }
 
 /// Draws the timeline of one finding.
-pub(super) fn render(finding: &Finding) -> Markup {
+pub(super) fn render(finding: &Finding) -> Html {
     let started = finding.truth.started.as_secs_f64();
     let ended = finding.truth.ended.as_secs_f64();
     let last = finding.truth.changes.iter().map(|change| change.at.as_secs_f64()).fold(ended, f64::max);
@@ -103,7 +103,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
 const MAX_LANES: usize = 12;
 
 /// Draws the last `span` seconds, for the live page.
-pub(super) fn recent(lanes: &[WitnessLog], span: f64) -> Markup {
+pub(super) fn recent(lanes: &[WitnessLog], span: f64) -> Html {
     let scale = TimeAxis { end: span };
     let top = |index: usize| (NAME_HEIGHT + BAND_HEIGHT) * index as f64;
     let bottom = top(lanes.len()) + 2.0;
@@ -119,7 +119,7 @@ pub(super) fn recent(lanes: &[WitnessLog], span: f64) -> Markup {
 }
 
 /// Draws one lane below its name. Each state lasts until the next one.
-fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &TimeAxis) -> Markup {
+fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &TimeAxis) -> Html {
     let ends = states.iter().skip(1).map(|(at, _)| *at).chain([scale.end]);
     let shown: String = name.chars().take(NAME_LENGTH).collect();
     html! {

@@ -87,9 +87,10 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         LazyCell::force(&scratch);
         describe_agent(name)
     };
-    let mut report = fencelab_check::check_and_probe(input, &describe, rehearse, probe, &jiff::Zoned::now())
-        .with_context(|| format!("cannot check {source}"))
-        .or_exit(ExitKind::Input)?;
+    let mut report =
+        fencelab_check::check_and_probe(input, &describe, rehearse, probe, &jiff::ZonedDateTime::now())
+            .with_context(|| format!("cannot check {source}"))
+            .or_exit(ExitKind::Input)?;
     for acceptance in &args.accept {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }

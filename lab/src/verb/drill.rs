@@ -131,7 +131,7 @@ pub(crate) fn read_wiring(
     input: CheckInput,
     rehearse: Option<&Rehearser<'_>>,
 ) -> anyhow::Result<(ClusterWiring, CheckReport)> {
-    Ok(fencelab_check::read_wiring(input, &check::describe_agent, rehearse, &jiff::Zoned::now())?)
+    Ok(fencelab_check::read_wiring(input, &check::describe_agent, rehearse, &jiff::ZonedDateTime::now())?)
 }
 
 /// Returns the options for a cluster on this machine, with our own programs where they are asked for.
@@ -217,7 +217,7 @@ fn request(
 
 fn log_folder(named: Option<&Path>) -> Result<PathBuf, VerbError> {
     let Some(folder) = named else {
-        let time = jiff::Zoned::now().strftime("%Y%m%d-%H%M%S").to_string();
+        let time = jiff::ZonedDateTime::now().strftime("%Y%m%d-%H%M%S").to_string();
         return Ok(Path::new(LOGS).join(format!("{time}-{}", std::process::id())));
     };
     if folder.read_dir().map_or(folder.exists(), |mut entries| entries.next().is_some()) {

@@ -15,7 +15,7 @@ use crate::{
 
 /// Returns the metadata of an agent as XML.
 pub(crate) fn metadata(agent: &AgentDescription) -> String {
-    let mut writer = Writer::new_with_indent(Vec::new(), b'\t', 1);
+    let mut writer = Writer::new_with_indent(Vec::new(), '\t', 1);
     // Writing to memory does not fail.
     let written = write(&mut writer, agent);
     debug_assert!(written.is_ok(), "{written:?}");

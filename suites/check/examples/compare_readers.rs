@@ -180,7 +180,7 @@ impl CibGenerator {
 
 /// Returns the result of a check without the remarks, which say where the input came from.
 fn result(text: &str) -> String {
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let mut report = check(CheckInput::read(text.as_bytes()).unwrap(), &known_agent, &now).unwrap();
     report.remarks.clear();
     serde_json::to_string_pretty(&report).unwrap()

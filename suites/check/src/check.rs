@@ -8,7 +8,7 @@ use fencelab_fenced::cib::{FencingCib, NodeKind};
 use fencelab_fenced::{ConfigError, PacemakerRelease};
 use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::rules::QuorumRules;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use crate::agents::DescribedAgent;
 use crate::log;
@@ -59,7 +59,7 @@ pub enum CheckError {
 pub fn check(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> Result<CheckReport, CheckError> {
     check_and_rehearse(input, find_agent, None, now)
 }
@@ -72,7 +72,7 @@ pub fn check_and_rehearse(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> Result<CheckReport, CheckError> {
     check_and_probe(input, find_agent, rehearse, None, now)
 }
@@ -86,7 +86,7 @@ pub fn check_and_probe(
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
     probe: Option<&dyn ProbeHost>,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> Result<CheckReport, CheckError> {
     let logs = std::mem::take(&mut input.logs);
     let has_only_logs = input.cib.is_none() && !logs.is_empty();
@@ -115,14 +115,14 @@ pub(crate) struct ConfigurationCheck<'a> {
     find_agent: &'a dyn Fn(&str) -> Option<DescribedAgent>,
     /// The answers of `find_agent`, which runs a program.
     agents: RefCell<BTreeMap<String, Option<DescribedAgent>>>,
-    now: &'a Zoned,
+    now: &'a ZonedDateTime,
 }
 
 impl<'a> ConfigurationCheck<'a> {
     pub(crate) fn new(
         input: &'a CheckInput,
         find_agent: &'a dyn Fn(&str) -> Option<DescribedAgent>,
-        now: &'a Zoned,
+        now: &'a ZonedDateTime,
     ) -> Result<Self, CheckError> {
         let cib = input.cib.as_ref().ok_or(CheckError::NoInput)?;
         Ok(Self { input, cib, find_agent, agents: RefCell::default(), now })

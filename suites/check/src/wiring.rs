@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
 use fencelab_fenced::cib::{ClusterOptions, DevicePlacement, FenceResource, RenamedOption};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
@@ -140,7 +140,7 @@ pub fn read_wiring(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> Result<(ClusterWiring, CheckReport), CheckError> {
     let mut wiring = ClusterWiring {
         corosync: input.corosync.clone(),

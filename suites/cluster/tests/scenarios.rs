@@ -10,9 +10,7 @@ use std::process::Command;
 /// Runs a script as root, and panics if it fails. Blanks separate the arguments.
 #[track_caller]
 fn run_script(script: &str, arguments: &str) {
-    let test_program = std::env::current_exe().expect("the test program has a path");
-    // Cargo puts test programs into `deps`, below the folder of all other programs.
-    let programs = test_program.ancestors().nth(2).expect("the test program is in the folder `deps`");
+    let programs = fencelab_peers::programs_folder();
     let status = env_as_root()
         .arg(format!("PROGRAMS={}", programs.display()))
         // A site of booth can break its own rules when datagrams are lost, which must not fail CI.

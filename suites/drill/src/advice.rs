@@ -206,9 +206,12 @@ fn find_finding<'a>(
 fn from_logs(folder: &Path) -> Option<DrillAnswer> {
     let mut reader = InputReader::default();
     reader.add_path(folder).ok()?;
-    let report =
-        fencelab_check::check(reader.finish().ok()?, &fencelab_check::known_agent, &jiff::Zoned::now())
-            .ok()?;
+    let report = fencelab_check::check(
+        reader.finish().ok()?,
+        &fencelab_check::known_agent,
+        &jiff::ZonedDateTime::now(),
+    )
+    .ok()?;
     report.fencings.iter().find(|fencing| !fencing.causes.is_empty())?;
 
     let answer = report.answer();

@@ -4,8 +4,7 @@ use std::process::Command;
 
 #[track_caller]
 fn run_scenario(arguments: &[&str]) {
-    // Cargo puts the folder of the examples beside that of the tests.
-    let program = std::env::current_exe().unwrap().with_file_name("../examples/pacemaker");
+    let program = fencelab_peers::programs_folder().join("examples/pacemaker");
 
     let status = Command::new(program).args(arguments).status().expect("`cargo build --examples` builds it");
 

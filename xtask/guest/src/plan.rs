@@ -97,12 +97,13 @@ fn archive(host_files: &[GuestFile]) -> Result<Vec<u8>, GuestError> {
     Ok(archive.finish())
 }
 
-/// Returns the path of the agent. Cargo puts it with the other programs, which are one folder above the
-/// tests.
+/// Returns the path of the agent. Cargo puts it with the other programs, above the tests.
 fn agent() -> Result<PathBuf, GuestError> {
     let program = std::env::current_exe().map_err(GuestError::file("find", Path::new("our own program")))?;
-    // The agent is beside the folder `deps` of a test, or beside any other program itself.
-    let sibling = program.parent().filter(|folder| folder.ends_with("deps")).unwrap_or(&program);
+    // The agent is beside the folder `build` of a test, or beside any other program itself.
+    let is_build =
+        |folder: &&Path| folder.ends_with("build") && folder.with_file_name(".cargo-lock").exists();
+    let sibling = program.ancestors().find(is_build).unwrap_or(&program);
     let path = sibling.with_file_name("fencelab-guest-agent");
     if path.is_file() { Ok(path) } else { Err(GuestError::NoAgent { path }) }
 }

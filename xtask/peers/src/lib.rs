@@ -16,6 +16,7 @@ mod snmpsim;
 mod sshd;
 pub mod terminal;
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 pub use emulator::{EmulatorProcess, ReadyLine};
@@ -37,6 +38,17 @@ pub const SILENCE_LIMIT: Duration = Duration::from_secs(5);
 
 /// The `gnutlscli_path` with which ClusterLabs' fence_ilo is reliable in real time. The script says why.
 pub const GNUTLS_WITHOUT_ECHO: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/gnutls-cli-without-echo.sh");
+
+/// Returns the folder in which cargo puts the programs and the examples, such as `target/debug`.
+///
+/// # Panics
+/// The caller is no test program that cargo has built.
+#[must_use]
+pub fn programs_folder() -> PathBuf {
+    let test_program = std::env::current_exe().expect("the test program has a path");
+    let build = test_program.ancestors().find(|folder| folder.ends_with("build"));
+    build.and_then(|folder| folder.parent()).expect("test programs are below the folder `build`").to_owned()
+}
 
 /// Returns whether `cargo xtask campaign` runs the test. Some tests then try combinations that take too long for CI.
 #[must_use]

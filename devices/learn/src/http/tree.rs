@@ -151,13 +151,9 @@ fn element(text: &str, tag: &BytesStart<'_>) -> Option<Node> {
         let range = from..from.checked_add(attribute.value.len())?;
         text.get(range.clone())?;
         if attribute.key.as_namespace_binding().is_none() {
-            let name = format!("@{}", String::from_utf8_lossy(attribute.key.local_name().as_ref()));
+            let name = format!("@{}", attribute.key.local_name().as_ref());
             children.push(Node { name, value: Some(range), children: Vec::new() });
         }
     }
-    Some(Node {
-        name: String::from_utf8_lossy(tag.local_name().as_ref()).into_owned(),
-        value: None,
-        children,
-    })
+    Some(Node { name: tag.local_name().as_ref().to_owned(), value: None, children })
 }

@@ -42,7 +42,7 @@ pub(super) fn pattern(content: &str, value: &dyn Fn(&str) -> String) -> Option<S
             // WS-Addressing gives each message a new id.
             parts.push(if is_message_id { "[^<]*".to_owned() } else { value(&words) });
         }
-        is_message_id = matches!(&event, Event::Start(tag) if tag.local_name().as_ref() == b"MessageID");
+        is_message_id = matches!(&event, Event::Start(tag) if tag.local_name().as_ref() == "MessageID");
         parts.push(tag);
     }
 }
@@ -55,8 +55,8 @@ struct TagWriter<'a> {
 }
 
 impl TagWriter<'_> {
-    fn name(&self, local: &[u8]) -> String {
-        format!("{}{}", self.prefix, (self.value)(&String::from_utf8_lossy(local)))
+    fn name(&self, local: &str) -> String {
+        format!("{}{}", self.prefix, (self.value)(local))
     }
 
     /// Returns the pattern for a tag up to its end.
@@ -64,14 +64,11 @@ impl TagWriter<'_> {
         let mut attributes = Vec::new();
         for attribute in tag.attributes() {
             let attribute = attribute.ok()?;
-            let text =
-                String::from_utf8_lossy(&attribute.value).split_whitespace().collect::<Vec<_>>().join(" ");
+            let text = attribute.value.split_whitespace().collect::<Vec<_>>().join(" ");
             let name = attribute.key.local_name();
             // The value of an attribute such as `xsi:type` is a name with a prefix, too.
             let value = match text.split_once(':') {
-                Some((_, local)) if self.has_namespaces && name.as_ref() == b"type" => {
-                    self.name(local.as_bytes())
-                }
+                Some((_, local)) if self.has_namespaces && name.as_ref() == "type" => self.name(local),
                 _ => (self.value)(&text),
             };
             if attribute.key.as_namespace_binding().is_none() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_drill::{NodeChange, RunReport, TimelineEntry};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(super) const STYLE: &str = "
 .lanes { display: block; width: 100%; min-width: 720px; }
@@ -139,7 +139,7 @@ impl TimeScale {
     }
 }
 
-pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Markup {
+pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Html {
     let letters = |name: &str| name.chars().count().min(NAME_LETTERS_MAX);
     let node_letters = nodes.iter().map(|node| letters(node)).max().unwrap_or_default();
     let row_letters = services(run).into_iter().chain(["membership"]).map(letters).max().unwrap_or_default();
@@ -172,7 +172,7 @@ pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Markup {
     }
 }
 
-fn draw_row(row: &Row, top: f64, scale: &TimeScale) -> Markup {
+fn draw_row(row: &Row, top: f64, scale: &TimeScale) -> Html {
     let ends = row.states.iter().skip(1).map(|(seconds, _)| *seconds).chain([scale.end]);
     html! {
         text x=(scale.labels - 8.0) y=(top + 12.0) text-anchor="end" { title { (row.name) } (shortened(&row.name)) }

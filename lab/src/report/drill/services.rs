@@ -2,7 +2,7 @@
 
 use fencelab_drill::{CellEvidence, LossCell, ServiceFate, ServiceRow};
 use fencelab_host::terminal::harmless;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::terminal;
 
@@ -74,7 +74,7 @@ fn text_table(rows: &[ServiceRow], nodes: &[&str]) -> String {
     table.trim_fmt()
 }
 
-pub(super) fn html(rows: &[ServiceRow]) -> Markup {
+pub(super) fn html(rows: &[ServiceRow]) -> Html {
     let nodes = lost_nodes(rows);
     html! {
         @if !rows.is_empty() {
@@ -93,7 +93,7 @@ pub(super) fn html(rows: &[ServiceRow]) -> Markup {
     }
 }
 
-fn html_cell(row: &ServiceRow, node: &str) -> Markup {
+fn html_cell(row: &ServiceRow, node: &str) -> Html {
     let Some(cell) = cell(row, node) else { return html! { "-" } };
     let look = match (cell.evidence, cell.fate) {
         (CellEvidence::Predicted, _) => "plain",

@@ -2,7 +2,7 @@
 
 use fencelab_fabric::bench::{TransportResults, median};
 use fencelab_fabric::transport::{TransportKind, WaitMode};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::format_number;
 use crate::report::page::percent;
@@ -134,7 +134,7 @@ impl LogAxis {
 }
 
 /// Draws a row for each strip: a line from the first value to the last, with a mark at each.
-pub(super) fn strips(strips: &[ChartStrip], unit: &str) -> Markup {
+pub(super) fn strips(strips: &[ChartStrip], unit: &str) -> Html {
     let values = strips.iter().flat_map(|strip| strip.marks.iter().map(|(_, value)| *value));
     let Some(axis) = LogAxis::from_values(values, 0.0, 100.0) else { return html! {} };
     let x = |value: f64| percent(axis.position(value));
@@ -165,7 +165,7 @@ pub(super) fn strips(strips: &[ChartStrip], unit: &str) -> Markup {
 }
 
 /// Draws bars from zero, each with its whisker.
-pub(super) fn bars(bars: &[ChartBar], unit: &str) -> Markup {
+pub(super) fn bars(bars: &[ChartBar], unit: &str) -> Html {
     // Bars that are all 0 still show their labels and values.
     let greatest = bars.iter().map(ChartBar::end).fold(f64::MIN_POSITIVE, f64::max);
     let x = |value: f64| percent(100.0 * value / greatest);
@@ -187,7 +187,7 @@ pub(super) fn bars(bars: &[ChartBar], unit: &str) -> Markup {
 }
 
 /// Draws lines on two logarithmic axes.
-pub(super) fn lines(series: &[ChartSeries], x_unit: &str, y_unit: &str) -> Markup {
+pub(super) fn lines(series: &[ChartSeries], x_unit: &str, y_unit: &str) -> Html {
     let points = || series.iter().flat_map(|series| series.points.iter().copied());
     let x = LogAxis::from_values(points().map(|(x, _)| x), LEFT, WIDTH - LEFT - RIGHT);
     let y = LogAxis::from_values(points().map(|(_, y)| y), TOP + HEIGHT, -HEIGHT);
@@ -225,7 +225,7 @@ pub(super) fn lines(series: &[ChartSeries], x_unit: &str, y_unit: &str) -> Marku
 }
 
 /// Draws the grid lines, numbers and unit of a horizontal axis.
-fn draw_x_axis(axis: &LogAxis, bottom: f64, unit: &str) -> Markup {
+fn draw_x_axis(axis: &LogAxis, bottom: f64, unit: &str) -> Html {
     html! {
         @for tick in axis.ticks(2.5) {
             line.grid x1=(axis.position(tick)) x2=(axis.position(tick)) y1=(TOP) y2=(bottom) {}

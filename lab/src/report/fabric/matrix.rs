@@ -3,7 +3,7 @@
 use comfy_table::{Cell, CellAlignment};
 use fencelab_fabric::bench::FabricReport;
 use fencelab_fabric::judge::{HostMatrix, MatrixCell, format_number};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::terminal::{self, TermPainter, TextRole, harmless, wrap_untrusted};
 
@@ -84,7 +84,7 @@ fn table(matrix: &HostMatrix<'_>, receivers: &[String], pen: TermPainter) -> Str
 }
 
 /// Draws each matrix of a report.
-pub(super) fn page(report: &FabricReport) -> Markup {
+pub(super) fn page(report: &FabricReport) -> Html {
     let matrices = HostMatrix::all(report);
     html! { @if let Some(first) = matrices.first() {
         h2 { (TITLE) }
@@ -100,7 +100,7 @@ pub(super) fn page(report: &FabricReport) -> Markup {
     } }
 }
 
-fn grid(matrix: &HostMatrix<'_>) -> Markup {
+fn grid(matrix: &HostMatrix<'_>) -> Html {
     let rows = Vec::from_iter(
         matrix.hosts.iter().map(|from| Vec::from_iter(matrix.hosts.iter().map(|to| matrix.cell(from, to)))),
     );
@@ -130,7 +130,7 @@ fn grid(matrix: &HostMatrix<'_>) -> Markup {
 }
 
 /// Draws a small coloured cell for each pair, which shows its figures on demand.
-fn compact_grid(hosts: &[String], rows: &[Vec<MatrixCell>], best: f64) -> Markup {
+fn compact_grid(hosts: &[String], rows: &[Vec<MatrixCell>], best: f64) -> Html {
     html! { div.cells style={ "--hosts: " (hosts.len()) } {
         span {}
         @for host in hosts { span.to title=(host) { (host) } }

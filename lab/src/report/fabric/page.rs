@@ -4,7 +4,7 @@ use fencelab_fabric::bench::{
     FIGURES, FabricReport, FigureComparison, FigureDefinition, LoadKind, MeasuredCase, TransportResults,
 };
 use fencelab_fabric::judge::{BaselineComparison, FabricVerdict, RdmaGains, has_same_load, noise, same_case};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::chart::{self, ChartBar, ChartSeries, ChartStrip, RUNS, SeriesStyle};
 use super::{describe_load, format_number, format_size, name, page_top};
@@ -52,7 +52,7 @@ pub(crate) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
     page::render("fencelab bench fabric", body)
 }
 
-fn charts(transports: &[&TransportResults]) -> Markup {
+fn charts(transports: &[&TransportResults]) -> Html {
     html! {
         (timeouts(transports))
         (detections(transports))
@@ -71,7 +71,7 @@ fn charts(transports: &[&TransportResults]) -> Markup {
     }
 }
 
-fn timeouts(transports: &[&TransportResults]) -> Markup {
+fn timeouts(transports: &[&TransportResults]) -> Html {
     let rows: Vec<ChartBar> = transports
         .iter()
         .filter_map(|tested| {
@@ -94,7 +94,7 @@ fn timeouts(transports: &[&TransportResults]) -> Markup {
     } }
 }
 
-fn detections(transports: &[&TransportResults]) -> Markup {
+fn detections(transports: &[&TransportResults]) -> Html {
     let mut rows = Vec::new();
     let mut expected = None;
     for tested in transports {
@@ -115,7 +115,7 @@ fn detections(transports: &[&TransportResults]) -> Markup {
     } }
 }
 
-fn locks(transports: &[&TransportResults]) -> Markup {
+fn locks(transports: &[&TransportResults]) -> Html {
     let mut rows = Vec::new();
     for tested in transports {
         for case in tested.cases.iter().filter(|case| case.load == LoadKind::Locks) {
@@ -130,7 +130,7 @@ fn locks(transports: &[&TransportResults]) -> Markup {
     } }
 }
 
-fn rotations(transports: &[&TransportResults]) -> Markup {
+fn rotations(transports: &[&TransportResults]) -> Html {
     let mut groups = offers(transports);
     groups.retain(|group| !strips(transports, group).is_empty());
     html! { @if !groups.is_empty() {
@@ -179,7 +179,7 @@ fn strips(transports: &[&TransportResults], group: &str) -> Vec<ChartStrip> {
     transports.iter().filter_map(strip).collect()
 }
 
-fn shares(transports: &[&TransportResults]) -> Markup {
+fn shares(transports: &[&TransportResults]) -> Html {
     let mut rows = Vec::new();
     for tested in transports {
         for case in tested.cases.iter().filter(|case| case.load == LoadKind::Ring) {
@@ -201,13 +201,7 @@ fn shares(transports: &[&TransportResults]) -> Markup {
 
 /// Draws one figure of each transport over the message size. Of the offers of a ring it takes the last one, and
 /// each number of queue pairs gets a line.
-fn by_size(
-    transports: &[&TransportResults],
-    title: &str,
-    load: LoadKind,
-    figure: &str,
-    unit: &str,
-) -> Markup {
+fn by_size(transports: &[&TransportResults], title: &str, load: LoadKind, figure: &str, unit: &str) -> Html {
     // For a ring, only the cases of the last offer are drawn. For other loads this is `None`, and all cases are drawn.
     let offer = transports
         .iter()
@@ -246,7 +240,7 @@ fn by_size(
     } }
 }
 
-fn beside_tools(report: &FabricReport) -> Markup {
+fn beside_tools(report: &FabricReport) -> Html {
     let rows = super::beside_tools(report);
     html! { @if !rows.is_empty() {
         h2 { "Compared with other tools" }
@@ -262,7 +256,7 @@ fn beside_tools(report: &FabricReport) -> Markup {
     } }
 }
 
-fn compared(comparison: &[FigureComparison]) -> Markup {
+fn compared(comparison: &[FigureComparison]) -> Html {
     html! { details {
         summary { "All figures compared with the baseline" }
         p.faint { "Each ratio is this run's median divided by the baseline's, with a 95 % bootstrap interval \
@@ -301,7 +295,7 @@ fn cases_with_load<'a>(
 }
 
 /// Renders all figures: a table for each load and size, with the transports side by side.
-fn figures(transports: &[&TransportResults]) -> Markup {
+fn figures(transports: &[&TransportResults]) -> Html {
     // The first case of each load and size stands for all of them.
     let mut loads: Vec<&MeasuredCase> = Vec::new();
     for case in transports.iter().flat_map(|tested| &tested.cases) {

@@ -5,7 +5,7 @@ use fencelab_fabric::judge::{
     BaselineComparison, FabricAnswer, FabricChange, HostMatrix, KEY_FIGURES, KeyComparison, KeyKind,
     NeedGain, RdmaGains, SideResult, leading_transports, replayed_case, shared_cases,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::chart::{self, ChartBar, SeriesStyle};
 use super::{matrix, name, replay};
@@ -14,7 +14,7 @@ use super::{matrix, name, replay};
 const EARLIER: SeriesStyle = SeriesStyle { colour_index: 7, is_polled: false };
 const NOW: SeriesStyle = SeriesStyle { colour_index: 0, is_polled: false };
 
-pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparison>) -> Markup {
+pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparison>) -> Html {
     let answer = FabricAnswer::new(report, comparison);
     let tone = match comparison {
         Some(comparison) => tone(comparison.verdict),
@@ -27,7 +27,8 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
         Some(comparison) => html! { @for figure in comparison.decisive() { (change_chart(figure)) } },
         None if report.recorded.is_some() => replay_charts(report),
         None => RdmaGains::main(report).map_or_else(|| key_charts(report), |gains| gain_charts(&gains)),
-    };
+    }
+    .into_string();
 
     html! {
         div.result.(tone) {
@@ -35,8 +36,8 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
             @for reason in &answer.reasons { p { (reason) } }
             ul.facts { @for caution in &answer.cautions { li { (caution) } } }
         }
-        @if !charts.0.is_empty() { div.plate {
-            (charts)
+        @if !charts.is_empty() { div.plate {
+            (Html::from_already_escaped(charts))
             p.faint { (chart::RUNS) @if comparison.is_some() { " For message loss, the bar covers all runs together." } }
         } }
         (matrix::page(report))
@@ -53,11 +54,11 @@ fn tone(verdict: FabricChange) -> &'static str {
     }
 }
 
-fn titled_bars(title: &str, bars: &[ChartBar], unit: &str) -> Markup {
+fn titled_bars(title: &str, bars: &[ChartBar], unit: &str) -> Html {
     html! { @if !bars.is_empty() { p { b { (title) } } (chart::bars(bars, unit)) } }
 }
 
-fn change_chart(figure: &KeyComparison) -> Markup {
+fn change_chart(figure: &KeyComparison) -> Html {
     let sides = [
         ("baseline", EARLIER, figure.baseline, &figure.baseline_runs),
         ("now", NOW, figure.now, &figure.runs),
@@ -69,7 +70,7 @@ fn change_chart(figure: &KeyComparison) -> Markup {
 }
 
 /// Draws the very runs that the headline is about.
-fn gain_charts(gains: &RdmaGains) -> Markup {
+fn gain_charts(gains: &RdmaGains) -> Html {
     html! { @for gain in gains.leading().into_iter().take(2) { (titled_bars(&gain.title, &gain_bars(gain), gain.unit)) } }
 }
 
@@ -81,7 +82,7 @@ fn gain_bars(gain: &NeedGain) -> Vec<ChartBar> {
 }
 
 /// Draws the first two key figures that were measured.
-fn key_charts(report: &FabricReport) -> Markup {
+fn key_charts(report: &FabricReport) -> Html {
     let transports = leading_transports(report);
     let charts =
         KEY_FIGURES.iter().filter(|key| !matches!(key.kind, KeyKind::Loss { .. })).filter_map(|key| {
@@ -95,7 +96,7 @@ fn key_charts(report: &FabricReport) -> Markup {
     html! { @for chart in charts.take(2) { (chart) } }
 }
 
-fn replay_charts(report: &FabricReport) -> Markup {
+fn replay_charts(report: &FabricReport) -> Html {
     let transports = leading_transports(report);
     let mut charts = Vec::new();
     for (figure, _) in replay::figures(&transports).into_iter().take(2) {
@@ -118,7 +119,7 @@ fn replay_charts(report: &FabricReport) -> Markup {
     html! { @for chart in charts { (chart) } }
 }
 
-fn key_table(comparison: &BaselineComparison) -> Markup {
+fn key_table(comparison: &BaselineComparison) -> Html {
     html! {
         h2 { "Compared with the baseline" }
         p.faint { "The table shows medians. A time or a rate passes if its best run comes close to the baseline." }
@@ -134,7 +135,7 @@ fn key_table(comparison: &BaselineComparison) -> Markup {
     }
 }
 
-fn replay_tables(report: &FabricReport) -> Markup {
+fn replay_tables(report: &FabricReport) -> Html {
     html! { @for (emulated, group) in super::groups(report) {
         @if let Some((titles, rows)) = replay::table(report, &group) {
             h2 { (replay::TITLE) @if emulated.is_some() { " (emulated)" } }

@@ -1,6 +1,6 @@
 //! Renders the result of a replay as a page: the answer, what went wrong, and a chart of the times.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::{ReplayReport, ReplayRow, RowResult};
 use crate::conclusion::Conclusion;
@@ -18,7 +18,7 @@ pub(super) fn render(report: &ReplayReport, conclusion: &Conclusion) -> String {
         }
         @for row in report.rows.iter().filter(|row| row.result < RowResult::AsRecorded) { (card(row)) }
         @for (title, note) in report.notes() { div.card.odd { p { b { (title) } } p { (with_code(note)) } } }
-        @for section in &report.sections { (PreEscaped(&section.html)) }
+        @for section in &report.sections { (Html::from_already_escaped(section.html.clone())) }
         h2 { "Recorded and replayed times" }
         (chart(&report.rows))
         (page::foot())
@@ -26,7 +26,7 @@ pub(super) fn render(report: &ReplayReport, conclusion: &Conclusion) -> String {
     page::render(&format!("fencelab replay: {headline}"), body)
 }
 
-fn card(row: &ReplayRow) -> Markup {
+fn card(row: &ReplayRow) -> Html {
     html! {
         div.card.(look(row.result)) {
             p { (pill(row.result)) " " b { (row.title()) } }
@@ -38,7 +38,7 @@ fn card(row: &ReplayRow) -> Markup {
     }
 }
 
-fn chart(rows: &[ReplayRow]) -> Markup {
+fn chart(rows: &[ReplayRow]) -> Html {
     let times = rows.iter().flat_map(|row| [row.recorded_seconds, row.replayed_seconds]).flatten();
     let longest = times.fold(0.001, f64::max);
 
@@ -62,13 +62,13 @@ fn chart(rows: &[ReplayRow]) -> Markup {
     }
 }
 
-fn bar(share: f64, colour: &str) -> Markup {
+fn bar(share: f64, colour: &str) -> Html {
     let width = page::percent(share * 100.0);
     let style = format!("height:6px;margin:2px 0;min-width:1px;width:{width};background:var(--{colour})");
     html! { div style=(style) {} }
 }
 
-fn pill(result: RowResult) -> Markup {
+fn pill(result: RowResult) -> Html {
     html! { span.pill.(look(result)) { (result.label()) } }
 }
 

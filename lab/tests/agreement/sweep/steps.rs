@@ -91,7 +91,7 @@ impl DeviceRound<'_> {
             None => return Ok(RoundOutcome::NoLearner),
         };
         // An imported device names its plugs as its family does.
-        self.switch(self.agent, "made", Some(plug).filter(|_| !is_walk))?;
+        self.switch(self.agent, "made", (!is_walk).then_some(plug))?;
         // The vendor's own domain is no private value, and XML has it in its namespaces.
         let vendor = self.spec.vendor.replace(' ', "-");
         let said =

@@ -35,10 +35,8 @@ pub(crate) struct MetadataParameter {
 fn attributes(element: &quick_xml::events::BytesStart<'_>) -> BTreeMap<String, String> {
     let pairs = element.attributes().map(|attribute| {
         let attribute = attribute.expect("attributes are well-formed");
-        let value = quick_xml::escape::unescape(std::str::from_utf8(&attribute.value).expect("UTF-8"))
-            .expect("known entities")
-            .into_owned();
-        (String::from_utf8_lossy(attribute.key.as_ref()).into_owned(), value)
+        let value = quick_xml::escape::unescape(&attribute.value).expect("known entities").into_owned();
+        (attribute.key.as_ref().to_owned(), value)
     });
     pairs.collect()
 }
@@ -58,7 +56,7 @@ pub(crate) fn parse(xml: &str) -> (BTreeMap<String, MetadataParameter>, Vec<Stri
         };
         let mut found = attributes(element);
         match element.name().as_ref() {
-            b"parameter" => {
+            "parameter" => {
                 current = found.remove("name").expect("a parameter has a name");
                 let before = parameters.insert(
                     current.clone(),
@@ -66,7 +64,7 @@ pub(crate) fn parse(xml: &str) -> (BTreeMap<String, MetadataParameter>, Vec<Stri
                 );
                 assert!(before.is_none(), "{current} is there twice");
             }
-            b"getopt" => {
+            "getopt" => {
                 let mixed = found.remove("mixed").unwrap_or_default();
                 let short = mixed
                     .strip_prefix('-')
@@ -76,11 +74,11 @@ pub(crate) fn parse(xml: &str) -> (BTreeMap<String, MetadataParameter>, Vec<Stri
                 parameter.short = short;
                 parameter.long = mixed.split([' ', '=']).find(|word| word.starts_with("--")).map(Into::into);
             }
-            b"content" => parameters.get_mut(&current).expect("in a parameter").content = found,
-            b"option" => {
+            "content" => parameters.get_mut(&current).expect("in a parameter").content = found,
+            "option" => {
                 parameters.get_mut(&current).expect("in a parameter").options.extend(found.remove("value"))
             }
-            b"action" => {
+            "action" => {
                 let mut text = found.remove("name").expect("an action has a name");
                 found.iter().for_each(|(key, value)| text.push_str(&format!(" {key}={value}")));
                 actions.push(text);

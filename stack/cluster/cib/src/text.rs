@@ -54,11 +54,11 @@ impl Element {
 }
 
 fn start(tag: &BytesStart<'_>, line: usize, is_strict: bool) -> quick_xml::Result<Element> {
-    let mut element = Element { line, ..Element::new(&String::from_utf8_lossy(tag.name().0)) };
+    let mut element = Element { line, ..Element::new(tag.name().0) };
     for attribute in tag.attributes().with_checks(is_strict) {
         let attribute = attribute?;
         let value = attribute.normalized_value(XmlVersion::Implicit1_0)?;
-        element.attributes.push((String::from_utf8_lossy(attribute.key.0).into_owned(), value.into_owned()));
+        element.attributes.push((attribute.key.0.to_owned(), value.into_owned()));
     }
     Ok(element)
 }
@@ -96,7 +96,7 @@ fn read(text: &str, is_document: bool) -> Result<Element> {
                 continue;
             }
             Event::Comment(text) if is_document && !open.is_empty() => {
-                Element { line, ..Element::new(COMMENT).with(COMMENT, String::from_utf8_lossy(&text)) }
+                Element { line, ..Element::new(COMMENT).with(COMMENT, &*text) }
             }
             Event::End(_) => open.pop().unwrap_or_default(),
             Event::Eof => {

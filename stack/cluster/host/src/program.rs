@@ -19,7 +19,6 @@ pub fn daemon(name: &str, run: impl FnOnce() -> anyhow::Result<()>) -> ExitCode 
 }
 
 /// Prints the error with which a program ends, if there is one.
-#[must_use]
 pub fn exit_code(name: &str, result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
     eprintln!("fencelab-{name}: {}", harmless_lines(&format!("{error:#}")));

@@ -110,7 +110,7 @@ fn normalize_path(path: &Path) -> String {
 pub(crate) fn open(path: &Path) -> anyhow::Result<BTreeMap<String, Files>> {
     let mut files = Files::new();
     let mut nodes = BTreeMap::<String, Files>::new();
-    let written = read(std::fs::File::open(path)?, &mut files)?.to_zoned(TimeZone::system());
+    let written = read(std::fs::File::open(path)?, &mut files)?.to_zoned_datetime(TimeZone::system());
     for (path, text) in files {
         // A path is `REPORT/NODE/FILE`.
         if let [_, node, name] = path.splitn(3, '/').collect::<Vec<_>>()[..] {

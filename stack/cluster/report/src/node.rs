@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use fencelab_host::command;
-use jiff::{Span, Timestamp, Zoned, civil};
+use jiff::{Span, Timestamp, ZonedDateTime, civil};
 use regex::Regex;
 
 use crate::files::{CLOCK, Files, PROBLEMS};
@@ -41,12 +41,12 @@ pub(crate) struct NodeOptions {
 }
 
 fn parse_time(text: &str) -> anyhow::Result<Timestamp> {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     if let Ok(timestamp) = text.parse::<Timestamp>() {
         return Ok(timestamp);
     }
     text.parse::<civil::DateTime>()
-        .and_then(|time| time.to_zoned(now.time_zone().clone()))
+        .and_then(|time| time.to_zoned_datetime(now.time_zone().clone()))
         .or_else(|_| now.checked_sub(text.parse::<Span>()?.abs()))
         .map(|time| time.timestamp())
         .ok()
@@ -82,7 +82,7 @@ struct ItemCollector {
 pub(crate) fn collect(options: &NodeOptions) -> Files {
     let (events, inbox) = channel();
     let limit = Duration::from_secs(options.limit);
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let collector = ItemCollector {
         events,
         from: options.from,
@@ -237,7 +237,7 @@ impl ItemCollector {
             String::from_utf8_lossy(&bytes).into_owned()
         };
         if matches!(kind, FileKind::Log | FileKind::Blackbox) {
-            let now = Zoned::now();
+            let now = ZonedDateTime::now();
             let lines = timeline::lines(&text, &now)
                 .filter(|line| line.at.is_none_or(|at| (self.from..=self.to).contains(&at)));
             text = lines.flat_map(|line| [line.whole, "\n"]).collect();

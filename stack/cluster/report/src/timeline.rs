@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::UNIX_EPOCH;
 
-use jiff::{Timestamp, Zoned, civil};
+use jiff::{Timestamp, ZonedDateTime, civil};
 
 use crate::files::{CLOCK, Files};
 
@@ -20,7 +20,7 @@ pub(crate) struct TimedLine<'a> {
 }
 
 /// Reads a log that was collected at `now`, which gives the zone and the year to times that lack them.
-pub(crate) fn lines<'a>(text: &'a str, now: &Zoned) -> impl Iterator<Item = TimedLine<'a>> {
+pub(crate) fn lines<'a>(text: &'a str, now: &ZonedDateTime) -> impl Iterator<Item = TimedLine<'a>> {
     let mut last_time = None;
     text.lines().map(move |whole| match split_time(whole, now) {
         Some((at, rest)) => {
@@ -33,7 +33,7 @@ pub(crate) fn lines<'a>(text: &'a str, now: &Zoned) -> impl Iterator<Item = Time
 
 /// Returns the time at the start of a line, and the rest of the line. The time can be like `Mar  1 14:00:00`,
 /// `2026-03-01T14:00:00Z` or `2026/03/01 14:00:00`.
-fn split_time<'a>(line: &'a str, now: &Zoned) -> Option<(Timestamp, &'a str)> {
+fn split_time<'a>(line: &'a str, now: &ZonedDateTime) -> Option<(Timestamp, &'a str)> {
     let (first, mut rest) = line.split_once(' ')?;
     let date = if let Some((month, _)) = (1..).zip(MONTHS).find(|(_, name)| *name == first) {
         let day;
@@ -71,7 +71,8 @@ pub(crate) fn format_blackbox(dump: &fencelab_blackbox::BlackboxDump) -> String 
 pub(crate) fn merge(nodes: &BTreeMap<String, Files>) -> String {
     let mut merged = Vec::new();
     for (node, files) in nodes {
-        let now = files.get(CLOCK).and_then(|text| text.trim().parse().ok()).unwrap_or_else(Zoned::now);
+        let now =
+            files.get(CLOCK).and_then(|text| text.trim().parse().ok()).unwrap_or_else(ZonedDateTime::now);
         // crm_report has the same lines in several files. Each is taken only from the first of them.
         let mut first_paths = HashMap::new();
         for (path, text) in files.iter().filter(|(path, _)| is_log(path)) {

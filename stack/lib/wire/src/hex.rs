@@ -21,12 +21,11 @@ pub(crate) fn hex_redacted(bytes: &[u8], redacted: Range<usize>) -> String {
 
 /// Reads hex; a redacted byte (`xx`) becomes 0. `Err` says which character is wrong.
 pub(crate) fn unhex(text: &str) -> Result<Vec<u8>, String> {
-    let chars = text.as_bytes();
-    if !chars.len().is_multiple_of(2) {
-        return Err(format!("hex text of odd length {}", chars.len()));
-    }
-    chars
-        .chunks_exact(2)
+    let (pairs, []) = text.as_bytes().as_chunks::<2>() else {
+        return Err(format!("hex text of odd length {}", text.len()));
+    };
+    pairs
+        .iter()
         .enumerate()
         .map(|(i, pair)| match pair {
             b"xx" => Ok(0),

@@ -108,9 +108,7 @@ impl AgentMetadata {
                         metadata.parameters.insert(name, finished);
                     }
                 }
-                Event::Text(text)
-                    if open_elements.is_empty() && !text.iter().all(u8::is_ascii_whitespace) =>
-                {
+                Event::Text(text) if open_elements.is_empty() && !text.trim_ascii().is_empty() => {
                     return Err(MetadataError::Xml("text outside of the root element".to_owned()));
                 }
                 Event::Eof => break,
@@ -247,7 +245,7 @@ impl AgentMetadata {
 }
 
 fn local_name(element: &BytesStart<'_>) -> String {
-    String::from_utf8_lossy(element.local_name().as_ref()).into_owned()
+    element.local_name().as_ref().to_owned()
 }
 
 fn attributes(element: &BytesStart<'_>) -> Result<BTreeMap<String, String>, MetadataError> {
@@ -256,10 +254,8 @@ fn attributes(element: &BytesStart<'_>) -> Result<BTreeMap<String, String>, Meta
         .attributes()
         .map(|attribute| {
             let attribute = attribute.map_err(|error| xml(&error))?;
-            let key = String::from_utf8_lossy(attribute.key.as_ref()).into_owned();
-            let raw = String::from_utf8_lossy(&attribute.value).into_owned();
-            let value = quick_xml::escape::unescape(&raw).map_err(|error| xml(&error))?.into_owned();
-            Ok((key, value))
+            let value = quick_xml::escape::unescape(&attribute.value).map_err(|error| xml(&error))?;
+            Ok((attribute.key.as_ref().to_owned(), value.into_owned()))
         })
         .collect()
 }

@@ -82,7 +82,7 @@ impl ScriptedHost {
 
     fn probe_text(&self, text: &str) -> CheckReport {
         let input = CheckInput::read(text.as_bytes()).unwrap();
-        check_and_probe(input, &known_agent, None, Some(self), &jiff::Zoned::now()).unwrap()
+        check_and_probe(input, &known_agent, None, Some(self), &jiff::ZonedDateTime::now()).unwrap()
     }
 }
 

@@ -97,7 +97,7 @@ fn run(texts: &[&str]) -> CheckReport {
     for (number, text) in texts.iter().enumerate() {
         reader.add_stream(&format!("file{number}"), text.as_bytes()).unwrap();
     }
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     check(reader.finish().unwrap(), &known_agent, &now).unwrap()
 }
 

@@ -8,7 +8,7 @@ fn complaint(agent: &str, address: &str) -> String {
         "pcs cluster setup web alder addr=192.0.2.11 addr=2001:db8::11 birch addr=192.0.2.12 addr=2001:db8::12\n\
          pcs stonith create d {agent} ip={address} username=a password=b pcmk_host_list=birch\n"
     );
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let report = check(CheckInput::read(text.as_bytes()).unwrap(), &known_agent, &now).unwrap();
     let found = report.findings.into_iter().filter(|finding| finding.kind == FindingKind::UnusableAddress);
     found.map(|finding| finding.reason).collect()

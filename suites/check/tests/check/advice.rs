@@ -113,7 +113,7 @@ fn an_older_installed_agent_does_not_rule_out_newer_options() {
     };
     for guide in ["aws-rhel", "suse-fence-sbd"] {
         let input = CheckInput { cib: Some(edit_guide(guide, "")), ..CheckInput::default() };
-        let report = check(input, &installed, &jiff::Zoned::default()).unwrap();
+        let report = check(input, &installed, &jiff::ZonedDateTime::default()).unwrap();
         assert_eq!(report.verdict, CheckVerdict::Passed, "{report}");
         assert_eq!(
             report.to_string().contains("do not have skip_os_shutdown of fence_aws"),

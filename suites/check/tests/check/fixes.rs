@@ -22,7 +22,7 @@ const ROUNDS_MAX: usize = 3;
 /// Checks a CIB with the other files of a cluster in the short form of [`sbd::input`].
 fn run_check(cib: &Element, cluster: &str) -> CheckReport {
     let input = CheckInput { cib: Some(cib.clone()), ..sbd::input(cluster) };
-    check(input, &known_agent, &jiff::Zoned::default()).unwrap()
+    check(input, &known_agent, &jiff::ZonedDateTime::default()).unwrap()
 }
 
 /// An administrator who knows the true wiring, which is that of the configuration before the slips.

@@ -21,7 +21,7 @@ fn read(text: &str) -> CheckInput {
 }
 
 fn try_check(input: CheckInput) -> Option<CheckReport> {
-    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).ok()
+    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC)).ok()
 }
 
 fn run(text: &str) -> CheckReport {

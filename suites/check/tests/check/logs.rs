@@ -18,7 +18,8 @@ fn explain(logs: &[(&str, &str)], cib: Option<Element>) -> CheckReport {
             input.logs.add_line(name, line);
         }
     }
-    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap()
+    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
+        .unwrap()
 }
 
 /// Returns the target or device, the trigger, the outcome and the causes of a fencing in one line.

@@ -8,7 +8,7 @@ use fencelab_check::{
 use crate::common::kinds;
 
 fn check_text(text: &str) -> CheckReport {
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     check(CheckInput::read(text.as_bytes()).unwrap(), &known_agent, &now).unwrap()
 }
 
@@ -127,7 +127,7 @@ fn a_note_about_a_device_does_not_hide_its_failed_rehearsal() {
         mistakes,
     };
     let rehearse = |calls: &[PlannedCall]| vec![outcome.clone(); calls.len()];
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let input = CheckInput::read(text.as_bytes()).unwrap();
     let report = check_and_rehearse(input, &known_agent, Some(&rehearse), &now).unwrap();
     assert_eq!(kinds(&report), "rehearsal-lied", "{report}");

@@ -12,7 +12,7 @@ pub(crate) const PDU: &str = "pcs stonith create pdu fence_apc_snmp ip=192.0.2.9
 pub(crate) fn check_text(text: &str) -> CheckReport {
     let mut reader = InputReader::default();
     reader.add_stream("test", text.as_bytes()).unwrap();
-    check(reader.finish().unwrap(), &known_agent, &jiff::Zoned::default()).unwrap()
+    check(reader.finish().unwrap(), &known_agent, &jiff::ZonedDateTime::default()).unwrap()
 }
 
 /// Applies the plan once, with the model of pcs. Returns the story if the cluster does not pass then.
@@ -104,7 +104,7 @@ fn an_accepted_finding_is_not_in_the_plan() {
     let input =
         CheckInput { cib: Some(cib), accepted: vec!["fence-race".parse().unwrap()], ..CheckInput::default() };
 
-    let report = check(input, &known_agent, &jiff::Zoned::default()).unwrap();
+    let report = check(input, &known_agent, &jiff::ZonedDateTime::default()).unwrap();
 
     assert_eq!(report.plan.commands.pcs, ["pcs stonith update bmc2 colour="]);
 }

@@ -99,7 +99,8 @@ fn differ(name: &str, first: &str, second: &str) -> bool {
     let files = [("report/n1/cib.xml", crate::common::EXAMPLE), (&paths[0], first), (&paths[1], second)];
     let input = CheckInput::read(&make_tar(&files)[..]).unwrap();
 
-    let report = fencelab_check::check(input, &fencelab_check::known_agent, &jiff::Zoned::now()).unwrap();
+    let report =
+        fencelab_check::check(input, &fencelab_check::known_agent, &jiff::ZonedDateTime::now()).unwrap();
     report.findings.iter().any(|finding| finding.reason.starts_with(&paths.join(" and ")))
 }
 

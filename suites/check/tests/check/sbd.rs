@@ -156,7 +156,8 @@ pub(crate) fn input(cluster: &str) -> CheckInput {
 fn run(cluster: &str, has_files: bool) -> CheckReport {
     let all = input(cluster);
     let input = if has_files { all } else { CheckInput { cib: all.cib, ..CheckInput::default() } };
-    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap()
+    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
+        .unwrap()
 }
 
 fn reasons(report: &CheckReport, kind: FindingKind) -> String {
@@ -227,7 +228,7 @@ fn pasted_commands_and_files_are_checked_together() {
     let sbd =
         "pcs cluster setup c a b c\npcs property set stonith-watchdog-timeout=30\nSBD_WATCHDOG_TIMEOUT=35\n";
     for (text, expected) in [(scsi, ""), (sbd, "broken-sbd")] {
-        let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+        let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
         let report = check(CheckInput::read(text.as_bytes()).unwrap(), &known_agent, &now).unwrap();
         assert_eq!(kinds(&report), expected, "{report}");
     }

@@ -148,7 +148,8 @@ pub(crate) fn fill_placeholders(commands: &[String]) -> Vec<String> {
 
 pub(crate) fn run_check(cib: Element, corosync: Option<&str>) -> CheckReport {
     let input = CheckInput { cib: Some(cib), corosync: corosync.map(str::to_owned), ..CheckInput::default() };
-    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap()
+    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
+        .unwrap()
 }
 
 /// Returns the kinds of the findings, except for notes.

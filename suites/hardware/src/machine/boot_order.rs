@@ -20,21 +20,21 @@ pub(super) fn starting_from(description: &str, first: &str) -> Result<Vec<u8>, S
     let unreadable = |error: &dyn std::fmt::Display| format!("the XML of its domain cannot be read: {error}");
     let mut reader = Reader::from_str(description);
     let mut writer = Writer::new(Vec::new());
-    let mut path: Vec<Vec<u8>> = Vec::new();
+    let mut path: Vec<String> = Vec::new();
     let mut is_changed = false;
     loop {
         let event = reader.read_event().map_err(|error| unreadable(&error))?;
-        let section = path.get(1).map(Vec::as_slice);
+        let section = path.get(1).map(String::as_str);
         match &event {
             Event::Eof if is_changed => return Ok(writer.into_inner()),
             Event::Eof => return Err(unreadable(&"it has no <os>")),
             // libvirt refuses an order in <os> beside one in the devices.
-            Event::Empty(tag) if tag.name().0 == b"boot" && matches!(section, Some(b"os" | b"devices")) => {
+            Event::Empty(tag) if tag.name().0 == "boot" && matches!(section, Some("os" | "devices")) => {
                 continue;
             }
-            Event::Start(tag) => path.push(tag.name().0.to_vec()),
+            Event::Start(tag) => path.push(tag.name().0.to_owned()),
             Event::End(_) => {
-                if path.len() == 2 && section == Some(b"os") {
+                if path.len() == 2 && section == Some("os") {
                     let fallback = if first == "hd" { "" } else { "<boot dev='hd'/>" };
                     writer.get_mut().extend(format!("<boot dev='{first}'/>{fallback}").bytes());
                     is_changed = true;

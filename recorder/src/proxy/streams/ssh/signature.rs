@@ -3,7 +3,7 @@
 use std::io;
 
 use russh::keys::signature::{Signer, Verifier};
-use russh::keys::ssh_encoding::{Decode, Encode};
+use russh::keys::ssh_encoding::{Decode, Decoder, Encode};
 use russh::keys::ssh_key::Signature;
 use russh::keys::{Algorithm, PrivateKey, PublicKey};
 
@@ -19,11 +19,12 @@ pub(super) fn sign(key: &PrivateKey, algorithm: &str, data: &[u8]) -> io::Result
 }
 
 /// Checks that the owner of `key` has signed `data`.
-pub(super) fn verify(key: &[u8], data: &[u8], mut signature: &[u8]) -> io::Result<()> {
+pub(super) fn verify(key: &[u8], data: &[u8], signature: &[u8]) -> io::Result<()> {
     let key = PublicKey::from_bytes(key)
         .map_err(|error| invalid(format!("the host key cannot be read: {error}")))?;
-    let verified = Signature::decode(&mut signature)
+    let verified = Decoder::from_bytes(signature)
         .ok()
+        .and_then(|mut decoder| Signature::decode(&mut decoder).ok())
         .and_then(|decoded| Verifier::verify(&key, data, &decoded).ok());
     verified.ok_or_else(|| invalid("the host's signature is invalid"))
 }

@@ -1,14 +1,14 @@
 //! Evaluates the `date_expression` elements of rules.
 
 use jiff::civil::{Date, DateTime, ISOWeekDate, Time, Weekday};
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Span, Timestamp, ZonedDateTime};
 
 use crate::{ConfigError, ConfigProblem, Element};
 
 /// Returns whether a `date_expression` is true at the time `now`.
-pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigError> {
+pub(super) fn holds(expression: &Element, now: &ZonedDateTime) -> Result<bool, ConfigError> {
     let missing = |what| ConfigProblem::Missing(what).in_element(expression);
-    let second = |time: &Zoned| time.timestamp().as_second();
+    let second = |time: &ZonedDateTime| time.timestamp().as_second();
     let start = date_attribute(expression, "start", now)?;
     let end = date_attribute(expression, "end", now)?;
     match expression.attribute("operation") {
@@ -33,7 +33,11 @@ pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigErr
 }
 
 /// Returns the date in an attribute of an expression, or `None` if the attribute is missing.
-fn date_attribute(expression: &Element, name: &str, now: &Zoned) -> Result<Option<Zoned>, ConfigError> {
+fn date_attribute(
+    expression: &Element,
+    name: &str,
+    now: &ZonedDateTime,
+) -> Result<Option<ZonedDateTime>, ConfigError> {
     let Some(text) = expression.attribute(name) else { return Ok(None) };
     match parse_date(text, now) {
         Some(date) => Ok(Some(date)),
@@ -45,7 +49,7 @@ fn date_attribute(expression: &Element, name: &str, now: &Zoned) -> Result<Optio
 }
 
 /// Reads a calendar, ordinal or week date of ISO 8601, with an optional time and offset. Without an offset it is local.
-fn parse_date(text: &str, now: &Zoned) -> Option<Zoned> {
+fn parse_date(text: &str, now: &ZonedDateTime) -> Option<ZonedDateTime> {
     let (day, rest) = text.trim().split_once(['T', ' ']).unwrap_or((text.trim(), ""));
     let day = match day.split('-').collect::<Vec<_>>()[..] {
         [year, week, weekday] if week.starts_with('W') => {
@@ -65,9 +69,9 @@ fn parse_date(text: &str, now: &Zoned) -> Option<Zoned> {
     let time = if rest.is_empty() { Time::midnight() } else { time.trim().parse().ok()? };
     let local = DateTime::from_parts(day, time);
     if offset.is_empty() {
-        return local.to_zoned(now.time_zone().clone()).ok();
+        return local.to_zoned_datetime(now.time_zone().clone()).ok();
     }
-    Some(format!("{local}{offset}").parse::<Timestamp>().ok()?.to_zoned(now.time_zone().clone()))
+    Some(format!("{local}{offset}").parse::<Timestamp>().ok()?.to_zoned_datetime(now.time_zone().clone()))
 }
 
 /// Returns the attributes of a `duration` or `date_spec`.
@@ -76,7 +80,7 @@ fn fields(element: &Element) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Returns `start` plus the time that a `duration` element gives.
-fn add_duration(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
+fn add_duration(start: &ZonedDateTime, duration: &Element) -> Result<ZonedDateTime, ConfigError> {
     let mut span = Span::new();
     for (name, value) in fields(duration) {
         let set: fn(Span, i64) -> Result<Span, jiff::Error> = match name {
@@ -98,7 +102,7 @@ fn add_duration(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError>
 }
 
 /// Returns whether `now` is within all ranges of a `date_spec` element.
-fn matches_date_spec(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
+fn matches_date_spec(specification: &Element, now: &ZonedDateTime) -> Result<bool, ConfigError> {
     let week = now.date().iso_week_date();
     let mut fits_all = true;
     for (name, range) in fields(specification) {

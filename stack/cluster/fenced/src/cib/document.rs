@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use crate::{ConfigError, ConfigProblem, Element};
 
@@ -12,12 +12,12 @@ pub(super) struct CibDocument<'a> {
     configuration: &'a Element,
     /// The elements by their names and ids.
     index: BTreeMap<(&'a str, &'a str), &'a Element>,
-    now: &'a Zoned,
+    now: &'a ZonedDateTime,
     has_read_time: Cell<bool>,
 }
 
 impl<'a> CibDocument<'a> {
-    pub(super) fn new(configuration: &'a Element, now: &'a Zoned) -> Self {
+    pub(super) fn new(configuration: &'a Element, now: &'a ZonedDateTime) -> Self {
         let mut index = BTreeMap::new();
         let mut pending = vec![configuration];
         while let Some(element) = pending.pop() {
@@ -50,7 +50,7 @@ impl<'a> CibDocument<'a> {
     }
 
     /// Returns the time of the evaluation, and records that the result depends on it.
-    pub(super) fn now(&self) -> &Zoned {
+    pub(super) fn now(&self) -> &ZonedDateTime {
         self.has_read_time.set(true);
         self.now
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use super::document::CibDocument;
 use super::location::{LocationIndex, LocationVerdict};
@@ -80,7 +80,7 @@ impl FencingCib {
     ///
     /// # Errors
     /// The element holds no configuration. All other errors are kept in the parts that they affect.
-    pub fn read(root: &Element, now: &Zoned) -> Result<Self, ConfigError> {
+    pub fn read(root: &Element, now: &ZonedDateTime) -> Result<Self, ConfigError> {
         Self::evaluate(root, now, None)
     }
 
@@ -88,11 +88,11 @@ impl FencingCib {
     ///
     /// # Errors
     /// The element holds no configuration.
-    pub fn read_for(root: &Element, now: &Zoned, node: &str) -> Result<Self, ConfigError> {
+    pub fn read_for(root: &Element, now: &ZonedDateTime, node: &str) -> Result<Self, ConfigError> {
         Self::evaluate(root, now, Some(node))
     }
 
-    fn evaluate(root: &Element, now: &Zoned, only_node: Option<&str>) -> Result<Self, ConfigError> {
+    fn evaluate(root: &Element, now: &ZonedDateTime, only_node: Option<&str>) -> Result<Self, ConfigError> {
         let configuration =
             [root].into_iter().chain(&root.children).find(|element| element.name == "configuration");
         let configuration =

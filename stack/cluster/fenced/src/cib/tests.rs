@@ -1,6 +1,6 @@
 //! Tables of configurations, and what they mean for the device `d` on the node n1.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::{TimeZone, offset};
 
 use super::{DevicePlacement, FencingCib, NodeKind};
@@ -10,8 +10,8 @@ const DEVICE: &str = "<primitive id='d' class='stonith' type='fence_x'/>";
 const UNREADABLE: &str = "<rule id='odd'><expression attribute='rack' operation='near' value='1'/></rule>";
 
 /// Tuesday, 2030-01-15, in the third week of the year.
-fn now() -> Zoned {
-    jiff::civil::date(2030, 1, 15).at(12, 30, 0, 0).to_zoned(TimeZone::fixed(offset(1))).unwrap()
+fn now() -> ZonedDateTime {
+    jiff::civil::date(2030, 1, 15).at(12, 30, 0, 0).to_zoned_datetime(TimeZone::fixed(offset(1))).unwrap()
 }
 
 /// Returns a set with pairs such as `a=1 b=2`.

@@ -54,7 +54,7 @@ fn members(devices: &[&str], levels: &[&str]) -> BTreeMap<String, FencerConfig> 
         devices.iter().map(device).collect::<String>(),
         (1..).zip(levels).map(level).collect::<String>()
     );
-    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let cib = FencingCib::read(&Element::parse(&text).unwrap(), &now).unwrap();
     ["n1", "n2"].map(|node| (node.to_owned(), cib.configuration(node))).into()
 }

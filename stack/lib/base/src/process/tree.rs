@@ -54,9 +54,9 @@ impl ProcessTree {
             signal_descendants(self, Signal::SIGTERM);
         }
         // A process may fork before the signal arrives.
-        for pause_millis in 1.. {
+        for pause_millis in (1..1000).chain(std::iter::repeat(1000)) {
             signal_descendants(self, Signal::SIGKILL);
-            std::thread::sleep(Duration::from_millis(pause_millis.min(1000)));
+            std::thread::sleep(Duration::from_millis(pause_millis));
         }
     }
 }

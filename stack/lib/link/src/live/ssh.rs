@@ -215,5 +215,7 @@ impl client::Handler for HostKey {
 }
 
 fn configuration() -> Arc<client::Config> {
-    Arc::new(client::Config { preferred: crate::ssh::client(), ..client::Config::default() })
+    let mut config = client::Config::default();
+    config.preferred = crate::ssh::client();
+    Arc::new(config)
 }

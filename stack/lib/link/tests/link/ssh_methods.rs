@@ -81,12 +81,11 @@ impl Handler for OneMethodServer {
 fn serve(method: MethodKind) -> (Runtime, SocketAddr) {
     let runtime = Runtime::new().expect("a runtime");
     let key = PrivateKey::from(Ed25519Keypair::from_seed(&[7; 32]));
-    let config = Arc::new(Config {
-        keys: vec![key],
-        methods: MethodSet::from(&[method][..]),
-        auth_rejection_time: Duration::ZERO,
-        ..Config::default()
-    });
+    let mut config = Config::default();
+    config.keys = vec![key];
+    config.methods = MethodSet::from(&[method][..]);
+    config.auth_rejection_time = Duration::ZERO;
+    let config = Arc::new(config);
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("loopback has a free port");
     let address = listener.local_addr().expect("its address");
     runtime.spawn(async move {

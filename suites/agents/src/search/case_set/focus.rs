@@ -261,7 +261,7 @@ impl ChangeFocus {
         for goal in 0..self.starts.first().map_or(0, |start| start.approaches.len()) {
             let approaches = starts
                 .iter()
-                .filter_map(|start| Some((*start, self.starts[*start].approaches[goal].as_ref()?)))
+                .filter_map(|start| Some((*start, self.starts[*start].approaches.get(goal)?.as_ref()?)))
                 .filter(|(_, approach)| !approach.needs_other_call || changes_call(entry));
             let fewest = approaches.clone().map(|(_, approach)| approach.statements).min();
 

@@ -10,8 +10,7 @@ use super::*;
 
 /// Returns the program, which is built with the tests of this crate.
 fn program() -> PathBuf {
-    let tests = std::env::current_exe().unwrap();
-    let program = tests.ancestors().nth(2).unwrap().join("examples/mutant");
+    let program = fencelab_peers::programs_folder().join("examples/mutant");
     assert!(program.exists(), "build it first: cargo build -p fencelab-suites --example mutant");
     program
 }

@@ -21,7 +21,8 @@ const OWN_SUCCESS: &str =
 
 pub(super) fn report(parts: &[&str]) -> CheckReport {
     let input = CheckInput::read(parts.concat().as_bytes()).unwrap();
-    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap()
+    check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
+        .unwrap()
 }
 
 #[track_caller]
@@ -300,7 +301,7 @@ fn with_second_file(text: &str) -> CheckReport {
     let mut reader = fencelab_check::InputReader::default();
     reader.add_stream("cluster", CLUSTER.as_bytes()).unwrap();
     reader.add_stream("notes", text.as_bytes()).unwrap();
-    check(reader.finish().unwrap(), &known_agent, &jiff::Zoned::now()).unwrap()
+    check(reader.finish().unwrap(), &known_agent, &jiff::ZonedDateTime::now()).unwrap()
 }
 
 #[test]

@@ -124,7 +124,8 @@ fn a_paste_of_commands_and_a_log_gives_the_cause_with_its_fix() {
     );
     let input = CheckInput::read(paste.as_bytes()).unwrap();
     let report =
-        check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap();
+        check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
+            .unwrap();
     let cause = &report.fencings[0].causes[0];
     assert_eq!(cause.kind, CauseKind::BadOption, "{report}");
     assert!(cause.findings[0].fix.pcs[0].starts_with("pcs stonith update apc username="), "{report}");

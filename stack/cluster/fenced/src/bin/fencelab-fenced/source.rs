@@ -4,7 +4,7 @@
 use anyhow::Result;
 use fencelab_fenced::cib::FencingCib;
 use fencelab_fenced::{Element, FencerInput, PacemakerRelease};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 use crate::refusal::RefusalToRun;
 
@@ -36,7 +36,7 @@ impl CibSource {
             CibValidity::Second(second) if second == Timestamp::now().as_second() => return Ok(None),
             CibValidity::Unread | CibValidity::Second(_) => {}
         }
-        let now = Zoned::now();
+        let now = ZonedDateTime::now();
         let cib = FencingCib::read_for(&self.root, &now, node)?;
         if cib.options.uses_watchdog {
             return Err(RefusalToRun::Watchdog.into());

@@ -98,7 +98,7 @@ pub(crate) fn clock() -> Duration {
 }
 
 pub(crate) fn local_time(time: Duration) -> String {
-    jiff::Zoned::try_from(UNIX_EPOCH + time)
+    jiff::ZonedDateTime::try_from(UNIX_EPOCH + time)
         .map(|time| time.strftime("%F %T").to_string())
         .unwrap_or_default()
 }

@@ -86,7 +86,7 @@ fn xml_escape(text: &[u8]) -> Option<Escape> {
 /// Decodes a percent escape, which may itself be percent-encoded, as in `%252F`.
 fn percent_escape(text: &[u8]) -> Option<Escape> {
     let mut escaped = None;
-    for (depth, digits) in (1..=NESTING_LIMIT).zip(text[1..].chunks_exact(2)) {
+    for (depth, digits) in (1..=NESTING_LIMIT).zip(text[1..].as_chunks::<2>().0) {
         let Some(value) = number(digits, 16) else { break };
         escaped = Some(Escape { value, depth, length: 1 + 2 * depth });
         if value != b'%' {
