@@ -59,7 +59,7 @@ fn is_operand(word: &Path) -> bool {
         Ok(other) => other.is_dir(),
         // The id of a device, or a path inside an archive, is in no folder.
         Err(_) => word.parent().is_some_and(|parent| {
-            parent != ""
+            !parent.is_empty()
                 && !parent.is_dir()
                 && (word.extension().is_none() || word.ancestors().any(Path::is_file))
         }),

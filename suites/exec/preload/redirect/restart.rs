@@ -58,7 +58,8 @@ macro_rules! repeating {
             unsafe {
                 loop {
                     let result = original!($symbol($($argument => $kind),*) -> $result);
-                    if result != $failure || !should_repeat($folder, $path) {
+                    let failure: $result = $failure;
+                    if result != failure || !should_repeat($folder, $path) {
                         return result;
                     }
                 }

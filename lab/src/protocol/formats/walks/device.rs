@@ -90,8 +90,8 @@ impl WalkedDevice {
         let survey = &self.survey;
         let families = self.family_names().join(", ");
         if survey.families.is_empty() {
-            return vec![format!(
-                "the MIB of this walk is unknown, so nothing switches; record an `off` and an `on` for `fencelab learn`, or add the family as docs/devices/pdus.md describes"
+            return vec![String::from(
+                "the MIB of this walk is unknown, so nothing switches; record an `off` and an `on` for `fencelab learn`, or add the family as docs/devices/pdus.md describes",
             )];
         }
         if survey.switched.is_empty() {
