@@ -24,8 +24,9 @@ impl MemoryBudget {
             available(),
             left_in_cgroup(),
             left_in_rlimit(Resource::RLIMIT_AS, "VmSize:"),
-            // `VmData` has what the allocator has reserved, and that is still free for us.
-            left_in_rlimit(Resource::RLIMIT_DATA, "RssAnon:"),
+            // `VmData` has what the allocator has reserved, and that is still free for us. Under a low limit it
+            // reserves nothing, but maps twice as much as it uses.
+            left_in_rlimit(Resource::RLIMIT_DATA, "RssAnon:").map(|left| left / 2),
         ]
         .into_iter()
         .flatten()

@@ -1,6 +1,6 @@
 //! Transcripts: recorded dialogues between an agent and a fencing device, stored as JSON Lines.
 //!
-//! The first line of a file is the [`Header`], and each other line is one [`Event`]. `FORMAT.md` beside this
+//! The first line of a file is the [`TranscriptHeader`], and each other line is one [`TranscriptEvent`]. `FORMAT.md` beside this
 //! crate specifies the format.
 //!
 //! * [`Transcript`] holds a whole file, [`TranscriptReader`] and [`Writer`] stream one, and a [`TranscriptFile`] writes one

@@ -56,7 +56,15 @@ pub(crate) fn named_files(command: &RecordedCommand) -> Vec<NamedFile> {
 
     let texts = Vec::from_iter(files.iter().map(|file| (file.path.clone(), file.text.clone())));
     for (path, text) in &texts {
-        add_files(&mut files, paths_in(text), path.parent());
+        // A certificate that only a comment names must not be trusted.
+        let code = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
+        let imports = code.clone().filter(|line| line.starts_with("import ") || line.starts_with("from "));
+        let modules = Vec::from_iter(imports.flat_map(paths_in).map(|name| format!("{name}.py")));
+        add_files(
+            &mut files,
+            code.flat_map(paths_in).chain(modules.iter().map(String::as_str)),
+            path.parent(),
+        );
     }
     files
 }

@@ -90,18 +90,28 @@ fn named_secrets(file: &NamedFile) -> Vec<String> {
 }
 
 /// Returns the constants that a shell gives to the name of a secret in a roundabout way: by printing them, as a member
-/// of an array, or as the second half of a login.
+/// of an array or of Perl's hash, or as the second half of a login.
 fn indirect_secrets(script: &str) -> Vec<String> {
     static NAMED: LazyLock<Regex> = LazyLock::new(|| {
         let printed = r#"(?:="?(?:\$\(|`)|\(\)\s*\{)\s*(?:echo|printf)(?: -n| ['"]?%s['"]?)? "#;
-        Regex::new(&format!(r#"(\w+)(?:{printed}|\]=)['"]?([^\s'"`;|()]+)"#)).expect("the pattern is valid")
+        Regex::new(&format!(r#"(\w+)(?:{printed}|\]=|['"]?\s*=>\s*['"])['"]?([^\s'"`;|()]+)"#))
+            .expect("the pattern is valid")
     });
     static LOGIN: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#"(?i)(?:cred|auth|login)\w*=['"]?\w+:([^\s'"`;/][^\s'"`;]*)"#)
             .expect("the pattern is valid")
     });
 
+    static ARRAY: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"(\w+?)[sS]?=\(([^()]*)\)").expect("the pattern is valid"));
+
     let mut secrets = Vec::from_iter(LOGIN.captures_iter(script).map(|found| found[1].to_owned()));
+    for array in ARRAY.captures_iter(script) {
+        for member in array[2].split_whitespace() {
+            let value = member.split_once("]=").map_or(member, |(_, value)| value).trim_matches(['"', '\'']);
+            secrets.extend(given::in_value(&array[1], value).into_iter().map(str::to_owned));
+        }
+    }
     for found in NAMED.captures_iter(script) {
         for secret in given::in_value(&found[1], &found[2]) {
             secrets.push(secret.to_owned());
@@ -144,7 +154,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("off");
         std::fs::write(&path, script).unwrap();
-        std::fs::write(folder.path().join("other"), other).unwrap();
+        let name = if script.contains("import ") { "other.py" } else { "other" };
+        std::fs::write(folder.path().join(name), other).unwrap();
 
         let literals =
             CommandLiterals::read(&RecordedCommand::new(&[path.display().to_string(), "3".into()]), kept);
@@ -164,6 +175,9 @@ mod tests {
             ("#!/usr/bin/python3\nlogin({'password': 'walnut'})", ""),
             ("#!/usr/bin/perl\nmy $passwd = \"walnut\";", ""),
             ("#!/bin/bash\ndeclare -A c=([user]=root [pass]=walnut)", ""),
+            ("#!/bin/bash\ndeclare -A PASSWORDS=([pdu1]=\"walnut\")", ""),
+            ("#!/usr/bin/perl\nmy %o=(user=>\"admin\",passwd=>'walnut');", ""),
+            ("#!/usr/bin/python3\nimport os, other", "PDU_PASSWORD = \"walnut\"\n"),
             ("#!/bin/sh\nPW=$(echo d2FsbnV0 | base64 -d)", ""),
             ("#!/bin/sh\nget_password() { echo walnut; }", ""),
             ("#!/bin/sh\nCRED=root:walnut; run $CRED", ""),
@@ -182,6 +196,11 @@ mod tests {
         ] {
             assert!(found(script, other, &[]).contains(&"Maple41Tq".to_owned()), "{script}");
         }
+    }
+
+    #[test]
+    fn a_file_that_only_a_comment_names_is_not_read() {
+        assert!(found("#!/bin/sh\n# . other\n", "PASSWORD=walnut\n", &[]).is_empty());
     }
 
     #[test]

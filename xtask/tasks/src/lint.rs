@@ -75,7 +75,7 @@ pub(crate) fn dependencies(name: &str) -> anyhow::Result<()> {
 pub(crate) fn documentation(name: &str, build_options: &[&str]) -> anyhow::Result<()> {
     let mut idle = linting(Command::new("chrt"));
     idle.args(["--idle", "0"]).arg(cargo().get_program()).current_dir(workspace_root());
-    idle.args(["test", "--workspace", "--doc"]).args(build_options);
+    idle.args(["test", "--workspace", "--doc", "--no-fail-fast"]).args(build_options);
     run(name, idle.env("RUSTDOC", workspace_root().join("xtask/rustdoc.sh")))
 }
 

@@ -15,17 +15,24 @@ pub(crate) fn is_complete(report: &DrillReport) -> bool {
         && report.scenarios.iter().all(|scenario| scenario.verdict != ScenarioVerdict::NotDrilled)
 }
 
+/// The first sentence of the drill's answer is in the headline, and the others follow as a note.
+fn as_drilled(report: &DrillReport, answer: Answer) -> Conclusion {
+    let what = &report.answer.what;
+    let (first, rest) = what.split_at(what.find(". ").map_or(what.len(), |end| end + 1));
+    let headline = format!("{}: {}. {first}", super::cluster_name(report), report.label());
+    Conclusion::new(answer, headline).with_notes(rest.strip_prefix(' ').map(str::to_owned))
+}
+
 fn verdict(report: &DrillReport) -> Conclusion {
     let name = super::cluster_name(report);
-    let as_drilled = format!("{name}: {}. {}", report.label(), report.answer.what);
     let (answer, sentence) = match (report.verdict, report.regressions.as_deref()) {
         (_, Some(regressions @ [_, ..])) => {
             let headline = format!("{name}: WORSE than the baseline.");
             return Conclusion::new(Answer::Failed, headline).with_notes(regressions.iter().cloned());
         }
-        (DrillVerdict::Fails, None) => return Conclusion::new(Answer::Failed, as_drilled),
-        (DrillVerdict::Survives, _) => return Conclusion::new(Answer::Passed, as_drilled),
-        (DrillVerdict::NotDrilled, _) => return Conclusion::new(Answer::Undecided, as_drilled),
+        (DrillVerdict::Fails, None) => return as_drilled(report, Answer::Failed),
+        (DrillVerdict::Survives, _) => return as_drilled(report, Answer::Passed),
+        (DrillVerdict::NotDrilled, _) => return as_drilled(report, Answer::Undecided),
         (DrillVerdict::Fails, Some([])) if is_complete(report) => {
             (Answer::Passed, "It fails only where it failed in the baseline.")
         }

@@ -178,7 +178,7 @@ fn a_server_that_was_off_during_the_recording_has_the_job_of_the_others() {
 
         fixture.edit("script", "|| switch off", "|| bmc power off");
 
-        run(&fixture, test).assert_exit(Exit::Findings).assert_prints("had not gone off");
+        run(&fixture, test).assert_exit(Exit::Findings).assert_prints("but on 192.0.2.2, plug");
     }
 }
 
@@ -191,7 +191,7 @@ fn the_devices_of_a_rack_may_have_different_jobs() {
 
     fixture.edit("script", "switch on", "bmc power on");
 
-    run(&fixture, "test job --first").assert_exit(Exit::Findings).assert_prints("had not gone on");
+    run(&fixture, "test job --cases 30").assert_exit(Exit::Findings).assert_prints("but on 192.0.2.2, plug");
 }
 
 #[test]

@@ -170,10 +170,9 @@ fn a_command_cannot_pass_if_fencelab_could_not_watch_it() {
         rm ready; wait $!";
     Machine::Usual.run(&fixture, scene).assert_exit(Exit::Untested).assert_prints("watch");
 
-    // Under the filter, a process can keep fencelab from reading the address.
-    let hidden =
-        "import ctypes, socket; ctypes.CDLL(None).prctl(4, 0); socket.socket().connect_ex(('127.0.0.1', 9))";
-    fixture.write("script", format!("python3 -c \"{hidden}\"; {command} off"));
+    // Under the filter, fencelab cannot read the memory of a program that its user may only execute.
+    let hidden = "install -m 111 /bin/bash hidden; ./hidden -c 'true >/dev/tcp/127.0.0.1/9'";
+    fixture.write("script", format!("{hidden}; {command} off"));
     let run = Machine::WithoutNamespaces.run(&fixture, "fencelab replay off.jsonl -- sh script");
     run.assert_exit(Exit::Untested).assert_prints("could not read");
 }

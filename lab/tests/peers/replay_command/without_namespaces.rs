@@ -113,7 +113,7 @@ fn the_hidden_files_of_the_home_are_private_and_writable() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.write("../home/.cache/old", "old\n");
     fixture.write("../home/.cache/sub/old", "");
-    let start = "grep -qx old ~/.cache/old && rm -r ~/.cache/sub && mkdir -p ~/.cache/a/b && echo new >~/.cache/old || exit 1";
+    let start = "grep -qx old ~/.cache/old && mkdir -p ~/.cache/a/b && rm -r ~/.cache/sub && echo new >~/.cache/old || exit 1";
     let careless = format!("{command} off || echo failed >>~/.cache/old");
     let careful = format!("{command} off || touch ~/.failed\ntest ! -e ~/.failed");
     let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";

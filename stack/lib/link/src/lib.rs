@@ -1,7 +1,7 @@
 //! The I/O abstraction between a fence agent and its device.
 //!
 //! An agent sees the outside only through a [`World`]: a clock, a source of random bytes, links to devices that carry
-//! [`Datagrams`] or a [`Stream`], the password scripts of its user, and a log. The same agent code therefore runs against
+//! [datagrams](DatagramLink) or [a stream](StreamLink), the password scripts of its user, and a log. The same agent code therefore runs against
 //! real hardware ([`live`]) and in virtual time against an emulated device ([`memory`]).
 //!
 //! Everything is synchronous, because an agent is a short program that asks and waits, and it must start in a

@@ -41,7 +41,9 @@ impl Finding {
             return self.evidence.clone();
         }
 
-        let what = format!("`{}` {}", self.action, super::advice::symptom(self));
+        let subject =
+            if self.action == Action::Call { "the command".to_owned() } else { format!("`{}`", self.action) };
+        let what = format!("{subject} {}", super::advice::symptom(self));
         if self.triggers.is_empty() && !self.symptom.is_some_and(Symptom::is_about_result) {
             what
         } else {

@@ -23,6 +23,7 @@ use crate::model::condition::Condition;
 use crate::model::excuse::LibraryBug;
 use crate::model::finding::Finding;
 use crate::model::harm::{Harm, Symptom};
+use crate::model::job::FAULTY_DEVICE;
 use crate::model::protocol;
 use crate::model::run::AgentRun;
 
@@ -116,6 +117,7 @@ fn avoid(failing: &FailingRun<'_>, finding: &Finding, trigger: &Condition) -> Op
         Condition::Option(name, _) if finding.library_bug() == Some(LibraryBug::FalseFlagIsSet) => {
             format!("leave {name} out")
         }
+        Condition::Option(name, _) if name == FAULTY_DEVICE && failing.case.is_job => return None,
         Condition::Option(name, value) if !name.ends_with("_timeout") => format!("do not set {name}={value}"),
         _ => return None,
     };

@@ -38,19 +38,19 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
     // If some servers go off and others go on, neither state gives each of them work to do.
     let is_mixed = base.action == Action::Call && !own.writes.commands.is_empty();
-    let starts = if is_mixed { vec![usual, usual.opposite()] } else { vec![usual] };
-    for power in starts.iter().skip(1) {
-        cases.extend(faults.of_checks(own).into_iter().map(|it| case("other state", *power, None, it)));
+    if is_mixed {
+        let checks = faults.of_checks(own).into_iter();
+        cases.extend(checks.map(|it| case("other state", usual.opposite(), None, it)));
     }
     for device in &space.further_devices {
         let position = job::position_of_faulty(jobs, &space.case(base.action, usual, &[device]));
-        let of_writes = position.into_iter().flat_map(|position| faults.of_each_write(&jobs[position]));
+        let of_writes = Vec::from_iter(position.into_iter().flat_map(|at| faults.of_each_write(&jobs[at])));
+        let from_other_state = of_writes.iter().filter(|_| is_mixed).cloned();
+        cases.extend(
+            from_other_state.map(|it| case(DirectedCase::ONE_WRITE, usual.opposite(), Some(device), it)),
+        );
         let all = [vec![Fault::new(FaultKind::Drop)]].into_iter().chain(of_writes);
-        for fault in all {
-            cases.extend(
-                starts.iter().map(|power| case("further device", *power, Some(device), fault.clone())),
-            );
-        }
+        cases.extend(all.map(|it| case("further device", usual, Some(device), it)));
     }
     cases
 }

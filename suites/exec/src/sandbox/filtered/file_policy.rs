@@ -246,8 +246,8 @@ impl FilePolicy {
         if !self.is_read_only || real.starts_with(&self.own_folder) {
             return self.change(real);
         }
-        let target = real.parent().filter(|_| !real.exists()).unwrap_or(&real);
-        match access(target, AccessFlags::W_OK) {
+        let target = if real.exists() { real.clone() } else { real.with_file_name(".") };
+        match access(&target, AccessFlags::W_OK) {
             Err(error @ (Errno::ENOENT | Errno::ENOTDIR | Errno::EACCES)) => Answer::Refuse(error),
             _ if real == Path::new(UUID_CLOCK) => Answer::Refuse(Errno::EACCES),
             _ => self.change(real),
