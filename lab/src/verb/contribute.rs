@@ -52,7 +52,7 @@ docs/devices/contributing.md says what is replaced, and what you are asked about
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ContributeArgs {
-    /// Recordings of one device: transcripts, or files in any format that `import` takes.
+    /// Recordings of one device: transcripts, a folder of them, or files in any format that `import` takes.
     #[arg(required = true, value_name = "RECORDING")]
     files: Vec<PathBuf>,
     /// The new folder. The default is VENDOR/MODEL. The text for the pull request is written beside the folder.

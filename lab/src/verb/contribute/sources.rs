@@ -28,6 +28,7 @@ pub(super) struct SourceRecording {
 
 /// Reads the recordings, and puts them into the order of their time.
 pub(super) fn read(files: &[PathBuf], reading: &RecordingArgs) -> Result<Vec<SourceRecording>, VerbError> {
+    let files = Vec::from_iter(files.iter().flat_map(|path| transcripts_or_itself(path)));
     if files.len() > 1 && reading.is_for_one_file() {
         let words = "--timing and --input apply to a single recording; run `fencelab import` for each, and contribute the transcripts";
         return Err(VerbError::new(ExitKind::Usage, words));
@@ -35,7 +36,7 @@ pub(super) fn read(files: &[PathBuf], reading: &RecordingArgs) -> Result<Vec<Sou
     let mut crawls = Vec::new();
     let mut transcripts = Vec::new();
     let mut times = Vec::new();
-    for file in files {
+    for file in &files {
         let loaded = reading.read(file)?;
         if loaded.len() > 1 {
             let names: Vec<&str> = loaded.iter().map(|source| source.recording.name()).collect();
@@ -67,6 +68,14 @@ pub(super) fn read(files: &[PathBuf], reading: &RecordingArgs) -> Result<Vec<Sou
         credit: None,
     };
     Ok(crawls.into_iter().chain(transcripts.into_iter().map(source)).collect())
+}
+
+/// Returns the transcripts of a folder, such as one that `new` has written. Any other folder may be a crawl.
+fn transcripts_or_itself(path: &Path) -> Vec<PathBuf> {
+    let entries = path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut found = Vec::from_iter(entries.filter(|file| file.extension().is_some_and(|it| it == "jsonl")));
+    found.sort();
+    if found.is_empty() { vec![path.to_owned()] } else { found }
 }
 
 fn modified(file: &Path) -> Timestamp {

@@ -18,7 +18,7 @@ impl Site {
     #[track_caller]
     fn assert_can_be_contributed(&self) {
         let facts = "--vendor Acme --model R4 --firmware 1 --licence CC0-1.0 --contributor Acme --keep-rest";
-        let line = format!(r#""$0" contribute my/web/*.jsonl --agent ./fence_web {facts}"#);
+        let line = format!(r#""$0" contribute my/web --agent ./fence_web {facts}"#);
 
         let run = self.fixture.run_command(&mut self.fixture.shell(&line));
 

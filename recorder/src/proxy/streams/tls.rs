@@ -105,7 +105,7 @@ fn describe_certificate(of_device: ServerCertificate) -> &'static str {
         }
         ServerCertificate::Untrusted | ServerCertificate::Expired => {
             "the device's certificate has expired or is not signed by an authority that you trust, so the recorder's is \
-             not valid either. If you know the device's authority, name its file with --trust"
+             not valid either. If you know the device's authority, name its file with `record --trust`"
         }
     }
 }
