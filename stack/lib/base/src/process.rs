@@ -20,3 +20,6 @@ pub mod tree;
 
 pub use group::{GroupId, KillOnDrop, ProcessGroup, adopt_orphans, explain_timeout, output_stream};
 pub use nix::sys::signal::Signal;
+
+/// The mode of an open that a sandbox's filter lets pass without a question. The kernel ignores it, because no file is created.
+pub const UNASKED_OPEN_MODE: u32 = 0xc10c_0000;

@@ -1,8 +1,21 @@
 //! Reads facts about processes from proc(5). A process may end at any moment, so every result is optional.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
+
+use rustix::fs::{Mode, OFlags};
+
+use super::UNASKED_OPEN_MODE;
+
+/// Reads a file, also in a sandbox whose filter nobody answers any more. Its keeper must still find all processes then.
+fn read_unasked(path: &str) -> Option<String> {
+    let mode = Mode::from_bits_retain(UNASKED_OPEN_MODE);
+    let mut bytes = Vec::new();
+    File::from(rustix::fs::open(path, OFlags::CLOEXEC, mode).ok()?).read_to_end(&mut bytes).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}
 
 /// Returns the ids of all processes in ascending order; `None` without `/proc`.
 pub(crate) fn pids() -> Option<Vec<u32>> {
@@ -27,7 +40,7 @@ pub(crate) struct ProcessStat {
 
 impl ProcessStat {
     pub(crate) fn read(pid: u32) -> Option<Self> {
-        Self::parse(&String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/stat")).ok()?))
+        Self::parse(&read_unasked(&format!("/proc/{pid}/stat"))?)
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -39,8 +52,7 @@ impl ProcessStat {
 
 /// Returns the ids of a process in each PID namespace, from that of `/proc` inwards. `process` is an id or `self`.
 pub(crate) fn namespace_ids(process: &str) -> Option<Vec<u32>> {
-    let status = fs::read(format!("/proc/{process}/status")).ok()?;
-    let status = String::from_utf8_lossy(&status);
+    let status = read_unasked(&format!("/proc/{process}/status"))?;
     let line = |name: &str| status.lines().find_map(|line| line.strip_prefix(name));
     line("NSpid:").or_else(|| line("Pid:"))?.split_whitespace().map(|id| id.parse().ok()).collect()
 }

@@ -200,8 +200,9 @@ impl AskedCalls {
 /// An open for reading is asked about too, because Landlock tells neither a named pipe from a file beside it, nor a
 /// program's own pseudo-terminal from another.
 fn rule_for_open(path: usize) -> Vec<Instruction> {
+    const { assert!(fencelab_clock::OWN_OPEN_MODE == fencelab_base::process::UNASKED_OPEN_MODE) };
     vec![
-        // The virtual clock opens its bell before each wait.
+        // The virtual clock opens its bell before each wait, and a keeper reads /proc after fencelab has been killed.
         load_argument(path + 2),
         bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 3, 0),
         load_argument(path + 1),
