@@ -27,6 +27,8 @@ pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<Sandbox>, VerbError> 
         devices: vec![FixedDevice::LOCAL],
         has_all_sockets: true,
         keeps_descriptors: true,
+        // The command may be `fencelab record`, which can need a filter of its own.
+        notes_channels: false,
         bundles: bundles_of(&named_programs(&args.client)),
         ..Reach::of_command(false, &[])
     };

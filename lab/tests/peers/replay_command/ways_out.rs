@@ -212,6 +212,50 @@ fn a_socket_can_be_allowed_and_a_failed_command_is_told_how() {
 }
 
 #[test]
+fn a_script_that_ignores_a_blocked_attempt_cannot_pass() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let _daemon = UnixListener::bind(fixture.path("daemon")).unwrap();
+    let _datagrams = UnixDatagram::bind(fixture.path("datagrams")).unwrap();
+    let _pipe = named_pipe(&fixture, "pipe");
+    let terminal = nix::pty::openpty(None, None).unwrap();
+    let line = nix::unistd::ttyname(&terminal.slave).unwrap();
+    let send =
+        "python3 -c \"import socket as s; s.socket(s.AF_UNIX, s.SOCK_DGRAM).sendto(b'off', 'datagrams')\"";
+
+    for (attempt, path) in [
+        (connect("daemon"), fixture.path("daemon")),
+        (send.to_owned(), fixture.path("datagrams")),
+        ("echo off >pipe".to_owned(), fixture.path("pipe")),
+        (format!("echo off >{}", line.display()), line),
+    ] {
+        fixture.write("script", format!("{attempt}\n{command} off"));
+        for machine in Machine::PROTECTED {
+            let test = machine.run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script");
+
+            let name = path.file_name().unwrap().display();
+            test.assert_exit(Exit::Untested)
+                .assert_prints(&format!("/{name};"))
+                .assert_prints("--allow-socket");
+        }
+    }
+}
+
+#[test]
+fn a_python_script_that_falls_back_to_a_blocked_socket_cannot_pass() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let _daemon = UnixListener::bind(fixture.path("daemon")).unwrap();
+    let fallback = "socket.socket(socket.AF_UNIX).connect('daemon')";
+    fixture.write("off.py", format!("import os, socket\nif os.system('{command} off'):\n    {fallback}\n"));
+
+    for machine in Machine::PROTECTED {
+        let test = "fencelab test off.jsonl --no-wait --cases 30";
+
+        let blocked = machine.run(&fixture, &format!("{test} -- python3 off.py"));
+        blocked.assert_exit(Exit::Untested).assert_prints("/daemon;").assert_prints("--allow-socket");
+    }
+}
+
+#[test]
 fn with_the_hosts_network_a_command_reaches_a_service_but_not_its_real_device() {
     let (fixture, command, sim) = with_ipmitool(&["off"]);
     let vault = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -89,18 +89,6 @@ fn a_write_that_fails_on_every_machine_does_not_prevent_a_pass() {
 }
 
 #[test]
-fn a_script_that_ignores_a_blocked_socket_is_not_tested() {
-    let (fixture, command, _) = with_ipmitool(&["off"]);
-    let _daemon = std::os::unix::net::UnixListener::bind(fixture.path("daemon")).unwrap();
-    let connect = "python3 -c \"import socket; socket.socket(socket.AF_UNIX).connect('daemon')\"";
-    fixture.write("script", format!("{connect}\n{command} off"));
-
-    let test = run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script");
-
-    test.assert_exit(Exit::Untested).assert_prints("--allow-socket");
-}
-
-#[test]
 fn a_script_can_start_its_own_ssh_agent() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.write("script", format!("ssh-agent sh -c 'ssh-add -l; test $? = 1' && {command} off"));

@@ -52,7 +52,7 @@ pub fn reach() -> Reach {
     let Openings { has_host_network, sockets } = openings();
     let network =
         if *has_host_network { NetworkReach::Host } else { NetworkReach::Own(HostWatch::BeyondLoopback) };
-    Reach { network, allowed: sockets.clone(), ..Reach::default() }
+    Reach { network, allowed: sockets.clone(), notes_channels: true, ..Reach::default() }
 }
 
 /// Returns the sandbox.

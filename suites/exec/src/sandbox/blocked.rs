@@ -17,7 +17,7 @@ pub(super) const ATTEMPT_LIMIT: usize = 64;
 const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
 const DNS_HEADER_BYTES: usize = 12;
 
-/// What a sandbox has blocked. Only a filter sees paths; namespaces hide those files instead.
+/// What a sandbox has blocked.
 #[derive(Clone, Debug, Default)]
 pub struct BlockedAttempts {
     /// The hosts besides the device.

@@ -54,8 +54,8 @@ pub(super) fn filter_packets(socket: BorrowedFd<'_>, program: &[Instruction]) ->
 }
 
 /// Subjects this thread, and all that it starts, to a seccomp filter. Returns the listener that gets the filter's questions.
+/// The thread must have all rights in its user namespace, or have given up new privileges, as Landlock makes it do.
 pub(super) fn filter_system_calls(program: &[Instruction]) -> io::Result<OwnedFd> {
-    nix::sys::prctl::set_no_new_privs()?;
     // Since Linux 5.19, a signal need not interrupt a call whose answer is under way.
     match install(program, libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV) {
         Err(Errno::EINVAL) => Ok(install(program, 0)?),

@@ -7,10 +7,12 @@
 
 mod caller;
 mod calls;
+mod channel_watch;
 mod file_policy;
 mod file_rules;
 mod listener;
 mod network_policy;
+mod policy;
 mod private_home;
 mod supervisor;
 
@@ -22,15 +24,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, LazyLock, OnceLock, mpsc};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use fencelab_serve::{Network, Redirect, SocketList};
 use serde::{Deserialize, Serialize};
 
 use self::caller::Caller;
 use self::calls::AskedCalls;
+pub(super) use self::channel_watch::{ChannelWatch, WatchEntry};
 use self::file_policy::FilePolicy;
 use self::network_policy::NetworkPolicy;
+use self::policy::FilterPolicy;
 use self::private_home::PrivateHomes;
 use self::supervisor::Supervisor;
 use super::kernel_rules::FileRules;
@@ -115,9 +119,11 @@ impl FilteredSandbox {
 
         // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
         fencelab_base::process::adopt_orphans()?;
-        let network_policy = NetworkPolicy::new(network, &reach.devices, sockets.clone().unwrap_or_default());
-        let (supervisor, _running) =
-            Supervisor::start(folder, network_policy, FilePolicy::new(folder, reach, replacements, homes))?;
+        let policy = FilterPolicy {
+            network: NetworkPolicy::new(network, &reach.devices, sockets.clone().unwrap_or_default()),
+            files: FilePolicy::new(folder, reach, replacements, homes),
+        };
+        let (supervisor, _running) = Supervisor::start(folder, policy)?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let pings = reach
             .devices
@@ -181,16 +187,9 @@ impl FilterPlan {
             add_library(command.env(HOME_VARIABLE, home), library.as_ref());
         }
 
-        // Under the filter, sending the listener would itself wait for an answer. So another thread sends it.
-        let (sender, receiver) = mpsc::channel();
-        let folder = folder.to_owned();
-        let courier = std::thread::Builder::new()
-            .spawn(move || supervisor::hand_over(&folder, &receiver.recv().map_err(io::Error::other)?))?;
+        let connection = step("reaching fencelab", supervisor::connect(folder))?;
         self.rules.enforce()?;
-        let listener =
-            step("installing the filter for system calls", bpf::filter_system_calls(&self.asked.program()))?;
-        sender.send(listener).map_err(io::Error::other)?;
-        step("reaching fencelab", courier.join().unwrap_or_else(|_| Err(io::ErrorKind::Interrupted.into())))
+        supervisor::submit(connection, &self.asked.program())
     }
 }
 
@@ -217,9 +216,7 @@ fn find_obstacle() -> Result<(), String> {
         return Err("it needs Landlock, which came with Linux 5.13".to_owned());
     }
     // A filter holds only for the thread that installs it.
-    let allow_all = [bpf::end_with(nix::libc::SECCOMP_RET_ALLOW)];
-    let trial = std::thread::spawn(move || bpf::filter_system_calls(&allow_all).map(drop)).join();
-    if let Ok(Err(error)) = trial {
+    if let Ok(Err(error)) = std::thread::spawn(install_idle_filter).join() {
         return Err(format!("seccomp refuses a listener, as it does inside another such sandbox: {error}"));
     }
     let scope = fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
@@ -230,6 +227,11 @@ fn find_obstacle() -> Result<(), String> {
         );
     }
     Ok(())
+}
+
+fn install_idle_filter() -> io::Result<()> {
+    nix::sys::prctl::set_no_new_privs()?;
+    bpf::filter_system_calls(&[bpf::end_with(nix::libc::SECCOMP_RET_ALLOW)]).map(drop)
 }
 
 /// Returns whether a program may load the library. A script may, and so may a file that cannot be read.

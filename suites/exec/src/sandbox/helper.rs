@@ -15,6 +15,7 @@ use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::unistd::geteuid;
 
 use super::entry::{ENTER, ENTER_FOR_FORKS, NOT_STARTED_CODE, NOT_STARTED_WORDS, own_program, use_helper};
+use super::filtered::WatchEntry;
 use super::kernel_rules;
 use super::namespaced::{self, KEEP};
 use super::plan::{EntryPlan, UserIds};
@@ -64,11 +65,12 @@ fn enter(
 ) -> io::Result<Infallible> {
     let plan = step("reading the plan of the sandbox", EntryPlan::load(folder))?;
     let stored = restriction::take_deferred_variables(&mut command)?;
-    join(namespaces)?;
-
     if !plan.keeps_descriptors {
         close_descriptors(&|link| stored.is_none() && is_harmless_descriptor(link))?;
     }
+    let watch = step("reaching fencelab", plan.has_watch.then(|| WatchEntry::connect(folder)).transpose())?;
+    join(namespaces)?;
+
     command.envs(stored.unwrap_or_default()).envs(plan.variables);
     match plan.nested_ids.filter(|_| !is_for_forks) {
         Some(UserIds::Root) => become_root_of_new_namespace(OWN_PROCESS)?,
@@ -86,6 +88,7 @@ fn enter(
         (None, Some(allowed)) => kernel_rules::cut_off(&allowed, plan.may_signal)?,
         (None, None) => {}
     }
+    watch.map_or(Ok(()), WatchEntry::submit)?;
     become_command(&mut command)
 }
 

@@ -29,6 +29,7 @@ pub(super) use self::mounts::AUTHORITY;
 use self::mounts::MountPlan;
 pub(crate) use self::mounts::any_block_device;
 use self::private_files::PrivateFiles;
+use super::filtered::{self, ChannelWatch};
 use super::plan::{EntryPlan, UserIds};
 use super::{BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, SandboxError, agents};
 
@@ -42,6 +43,8 @@ static COMMAND_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
 pub(super) struct NamespacedSandbox {
     pub(super) entry: SandboxEntry,
     pub(super) mounts: MountPlan,
+    /// It ends before the keeper, because the next namespace may get the same inode.
+    channel_watch: Option<ChannelWatch>,
     keeper: Mutex<Keeper>,
     has_host_network: bool,
     is_watched: bool,
@@ -73,7 +76,9 @@ impl NamespacedSandbox {
             }
             NetworkReach::Host => {}
         }
-        EntryPlan { nested_ids: reach.layout().map(|_| ids), ..EntryPlan::new(reach) }.save(folder)?;
+        let has_watch = reach.notes_channels && reach.layout().is_none() && filtered::check_support().is_ok();
+        EntryPlan { nested_ids: reach.layout().map(|_| ids), has_watch, ..EntryPlan::new(reach) }
+            .save(folder)?;
 
         let is_tested = plan.private_files.is_some() && plan.ids.is_some();
         let shared = is_root.then_some(&ROOT_NAMESPACE).or(is_tested.then_some(&COMMAND_NAMESPACE));
@@ -92,6 +97,7 @@ impl NamespacedSandbox {
         Ok(Self {
             entry: SandboxEntry { folder: folder.to_owned(), namespaces, keeper_for_forks },
             mounts,
+            channel_watch: has_watch.then(|| ChannelWatch::start(folder, keeper.id())).transpose()?,
             keeper: Mutex::new(keeper),
             has_host_network: reach.network == NetworkReach::Host,
             is_watched: reach.watch() != HostWatch::Nothing,
@@ -115,7 +121,10 @@ impl NamespacedSandbox {
 
     pub(super) fn blocked(&self) -> io::Result<BlockedAttempts> {
         let hosts = if self.is_watched { lock(&self.keeper).other_hosts()? } else { Vec::new() };
-        Ok(BlockedAttempts { hosts, ..BlockedAttempts::default() })
+        Ok(BlockedAttempts {
+            hosts,
+            ..self.channel_watch.as_ref().map(ChannelWatch::blocked).unwrap_or_default()
+        })
     }
 
     pub(super) fn reset(&self) -> bool {

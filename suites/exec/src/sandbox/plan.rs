@@ -28,6 +28,8 @@ pub(super) struct EntryPlan {
     pub(super) may_signal: bool,
     pub(super) keeps_descriptors: bool,
     pub(super) filter: Option<FilterPlan>,
+    /// Whether the namespaces have a watch for hidden sockets, named pipes and device files.
+    pub(super) has_watch: bool,
     pub(super) variables: Vec<(String, OsString)>,
 }
 

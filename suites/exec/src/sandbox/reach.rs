@@ -44,6 +44,9 @@ pub struct Reach {
     pub devices: Vec<FixedDevice>,
     /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
     pub has_all_sockets: bool,
+    /// Whether its attempts to use the others are [noted](super::Sandbox::blocked) in namespaces too. That needs a filter,
+    /// of which a program can have only one.
+    pub notes_channels: bool,
     /// Whether it cannot send signals to other processes, as a tested script would to stop a service.
     pub blocks_signals: bool,
     /// Whether it keeps the sockets, pipes and terminals that it inherits besides its standard streams.
@@ -132,7 +135,7 @@ impl Reach {
         let ssh_agent = std::env::var_os("SSH_AUTH_SOCK").map(PathBuf::from);
         let allowed = allowed.iter().cloned().chain(ssh_agent).chain(own_terminals()).collect();
         let network = if has_host_network { NetworkReach::Host } else { NetworkReach::default() };
-        Self { network, allowed, blocks_signals: true, ..Self::default() }
+        Self { network, allowed, notes_channels: true, blocks_signals: true, ..Self::default() }
     }
 
     /// Returns whether there is nothing to protect or to redirect.

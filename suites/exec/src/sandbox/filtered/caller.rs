@@ -121,7 +121,7 @@ impl Caller {
         format!("/proc/{}/fd/{number}", self.0).into()
     }
 
-    fn file(self, name: &str) -> PathBuf {
+    pub(super) fn file(self, name: &str) -> PathBuf {
         format!("/proc/{}/{name}", self.0).into()
     }
 }

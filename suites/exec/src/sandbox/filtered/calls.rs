@@ -80,6 +80,13 @@ pub(super) struct PathArgument {
     pub(super) usage: PathUse,
 }
 
+impl PathArgument {
+    /// Returns the descriptor of the folder in which the path starts.
+    pub(super) fn folder(&self, arguments: &[u64; 6]) -> i32 {
+        if self.has_folder { arguments[self.position - 1] as i32 } else { libc::AT_FDCWD }
+    }
+}
+
 const fn at(call: c_long, position: usize, usage: PathUse) -> PathArgument {
     PathArgument { call, position, has_folder: true, usage }
 }
@@ -151,21 +158,9 @@ pub(super) struct AskedCalls {
 }
 
 impl AskedCalls {
-    /// Returns the filter. It reads a `seccomp_data`: the number of the call, the architecture, and the arguments.
+    /// Returns the filter of a sandbox without namespaces.
     pub(super) fn program(self) -> Vec<Instruction> {
-        let mut program = vec![
-            bpf::load_word(4),
-            bpf::jump_if_equal(ARCHITECTURE.unwrap_or_default(), 0, 2),
-            bpf::load_word(0),
-            bpf::jump_if_at_least(FIRST_FOREIGN_CALL, 0, 1),
-            refuse(libc::ENOSYS),
-        ];
-        for (call, rule) in self.rules() {
-            program.push(bpf::jump_if_equal(call as u32, 0, rule.len() as u8));
-            program.extend(rule);
-        }
-        program.push(ALLOW);
-        program
+        assemble(self.rules(), refuse(libc::ENOSYS))
     }
 
     /// Returns the instructions for each call. All their paths end the filter.
@@ -174,8 +169,7 @@ impl AskedCalls {
         let missing = NEW_CALLS.into_iter().chain(MISSING_CALLS).chain(IPC_CALLS);
         rules.extend(missing.map(|call| (call, vec![refuse(libc::ENOSYS)])));
 
-        let unless_without_address = vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK];
-        rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { unless_without_address }));
+        rules.push((libc::SYS_sendto, if self.every_send { vec![ASK] } else { rule_for_addressed_send() }));
         if !self.allows_every_family {
             let known =
                 FAMILIES.into_iter().flat_map(|family| [bpf::jump_if_equal(family as u32, 0, 1), ALLOW]);
@@ -188,7 +182,7 @@ impl AskedCalls {
 
         for argument in path_arguments() {
             if argument.usage == PathUse::Open {
-                rules.push((argument.call, rule_for_open(argument.position)));
+                rules.push((argument.call, rule_for_open(argument.position, ASK)));
             } else if self.changes || argument.usage == PathUse::MakeNode {
                 rules.push((argument.call, vec![ASK]));
             }
@@ -197,17 +191,52 @@ impl AskedCalls {
     }
 }
 
-/// An open for reading is asked about too, because Landlock tells neither a named pipe from a file beside it, nor a
-/// program's own pseudo-terminal from another.
-fn rule_for_open(path: usize) -> Vec<Instruction> {
+/// Returns the filter that asks only about the calls by which a command could leave through a socket, a named pipe or a
+/// device file.
+pub(super) fn watching_program() -> Vec<Instruction> {
+    let mut rules = vec![
+        (libc::SYS_connect, vec![ASK]),
+        (libc::SYS_sendmsg, vec![ASK]),
+        (libc::SYS_sendto, rule_for_addressed_send()),
+    ];
+    let opens = path_arguments().filter(|argument| argument.usage == PathUse::Open);
+    rules.extend(opens.map(|argument| (argument.call, rule_for_open(argument.position, ALLOW))));
+    assemble(rules, ALLOW)
+}
+
+/// Returns a filter, which reads a `seccomp_data`: the number of the call, the architecture, and the arguments.
+fn assemble(rules: Vec<(c_long, Vec<Instruction>)>, for_foreign_calls: Instruction) -> Vec<Instruction> {
+    let mut program = vec![
+        bpf::load_word(4),
+        bpf::jump_if_equal(ARCHITECTURE.unwrap_or_default(), 0, 2),
+        bpf::load_word(0),
+        bpf::jump_if_at_least(FIRST_FOREIGN_CALL, 0, 1),
+        for_foreign_calls,
+    ];
+    for (call, rule) in rules {
+        program.push(bpf::jump_if_equal(call as u32, 0, rule.len() as u8));
+        program.extend(rule);
+    }
+    program.push(ALLOW);
+    program
+}
+
+fn rule_for_addressed_send() -> Vec<Instruction> {
+    vec![load_argument(5), bpf::jump_if_equal(0, 0, 1), ALLOW, ASK]
+}
+
+/// Without namespaces, an open `for_reading` is asked about too, because Landlock tells neither a named pipe from a file
+/// beside it, nor a program's own pseudo-terminal from another.
+fn rule_for_open(path: usize, for_reading: Instruction) -> Vec<Instruction> {
     const { assert!(fencelab_clock::OWN_OPEN_MODE == fencelab_base::process::UNASKED_OPEN_MODE) };
     vec![
         // The virtual clock opens its bell before each wait, and a keeper reads /proc after fencelab has been killed.
         load_argument(path + 2),
-        bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 3, 0),
+        bpf::jump_if_equal(fencelab_clock::OWN_OPEN_MODE, 4, 0),
         load_argument(path + 1),
-        bpf::jump_if_any_bit(WRITING_FLAGS as u32, 2, 0),
-        bpf::jump_if_any_bit(LOOKING_FLAGS as u32, 0, 1),
+        bpf::jump_if_any_bit(WRITING_FLAGS as u32, 3, 0),
+        bpf::jump_if_any_bit(LOOKING_FLAGS as u32, 1, 0),
+        for_reading,
         ALLOW,
         ASK,
     ]

@@ -23,6 +23,8 @@ use crate::sandbox::{BlockedAttempts, FileReach, Reach, channels};
 /// The paths that mean something else in each process. They lead to descriptors that the caller has anyway.
 const OWN_DESCRIPTORS: [&str; 6] =
     ["/dev/fd", "/dev/stdin", "/dev/stdout", "/dev/stderr", "/proc/self", "/proc/thread-self"];
+/// The C library asks this cache at each lookup, and does without it.
+pub(super) const NAME_CACHE: &str = "nscd/socket";
 const TERMINALS: &str = "/dev/pts";
 /// The start of the paths of POSIX semaphores, without which Python cannot start worker processes.
 const SEMAPHORES: &str = "/dev/shm/sem.";
@@ -88,14 +90,13 @@ impl FilePolicy {
 
     fn decide_path(&mut self, caller: Caller, argument: &PathArgument, arguments: &[u64; 6]) -> Answer {
         let PathArgument { position, has_folder, usage, .. } = *argument;
-        let folder = if has_folder { arguments[position - 1] as i32 } else { libc::AT_FDCWD };
+        let folder = argument.folder(arguments);
         if usage == PathUse::ChangeOpenFile {
             return self.change_open_file(caller, arguments[position] as i32);
         }
         // Without a path, the call is for a descriptor or fails. Landlock still covers a caller that cannot be read.
         let given = caller.read_path(arguments[position]).unwrap_or_default();
-        let is_for_descriptor =
-            given.as_os_str().is_empty() || OWN_DESCRIPTORS.iter().any(|own| given.starts_with(own));
+        let is_for_descriptor = names_descriptor(&given);
         if is_for_descriptor && usage == PathUse::Change {
             let number = given.file_name().and_then(|name| name.to_str()?.parse().ok());
             return self.change_open_file(caller, number.unwrap_or(folder));
@@ -189,8 +190,7 @@ impl FilePolicy {
             return Answer::Refuse(Errno::ECONNREFUSED);
         }
         let real = real_path(path);
-        // The C library asks this cache at each lookup, and does without it.
-        if real.ends_with("nscd/socket") {
+        if real.ends_with(NAME_CACHE) {
             return Answer::Refuse(Errno::ENOENT);
         }
         self.allow_or_note(self.may_use_channel(&real, &metadata), real)
@@ -281,8 +281,12 @@ fn open_replacement(file: &Path, flags: i32) -> Answer {
     }
 }
 
+pub(super) fn names_descriptor(given: &Path) -> bool {
+    given.as_os_str().is_empty() || OWN_DESCRIPTORS.iter().any(|own| given.starts_with(own))
+}
+
 /// Returns whether a file is a socket, a named pipe or a device file.
-fn is_special(metadata: &Metadata) -> bool {
+pub(super) fn is_special(metadata: &Metadata) -> bool {
     !metadata.is_file() && !metadata.is_dir()
 }
 

@@ -2,33 +2,35 @@
 //!
 //! Each start of a program installs a filter of its own, and sends its listener to a socket in the sandbox's folder.
 
+use std::fmt::Debug;
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut, PipeReader, PipeWriter};
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 
 use fencelab_base::sync::lock;
 use fencelab_clock::CallFilter;
-use nix::errno::Errno;
-use nix::libc;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
     SendFlags,
 };
 
-use super::caller::{Caller, Peer};
-use super::file_policy::FilePolicy;
 use super::listener::{Answer, Listener, Question};
-use super::network_policy::NetworkPolicy;
+use crate::namespaces::step;
 use crate::sandbox::BlockedAttempts;
+use crate::sandbox::bpf::{self, Instruction};
 
-/// The size of an `mmsghdr`, and the most of them that the kernel sends in one call.
-const MESSAGE_BYTES: u64 = 64;
-const MESSAGE_LIMIT: u64 = 1024;
+/// What a supervisor answers.
+pub(super) trait Policy: Debug + Send {
+    fn answer(&mut self, question: &Question) -> Answer;
+
+    /// Returns what the programs have tried in vain so far.
+    fn blocked(&self) -> BlockedAttempts;
+}
 
 #[derive(Debug)]
 pub(super) struct Supervisor {
@@ -40,19 +42,14 @@ pub(super) struct Supervisor {
 #[derive(Debug)]
 struct SupervisorState {
     listeners: Vec<Arc<Listener>>,
-    network: NetworkPolicy,
-    files: FilePolicy,
+    policy: Box<dyn Policy>,
 }
 
 impl Supervisor {
     /// Starts the thread, which runs until the returned pipe is closed.
-    pub(super) fn start(
-        folder: &Path,
-        network: NetworkPolicy,
-        files: FilePolicy,
-    ) -> io::Result<(Arc<Self>, PipeWriter)> {
+    pub(super) fn start(folder: &Path, policy: impl Policy + 'static) -> io::Result<(Arc<Self>, PipeWriter)> {
         let arrivals = UnixDatagram::bind(socket_path(&File::open(folder)?))?;
-        let state = Mutex::new(SupervisorState { listeners: Vec::new(), network, files });
+        let state = Mutex::new(SupervisorState { listeners: Vec::new(), policy: Box::new(policy) });
         let supervisor = Arc::new(Self { arrivals, state });
         fencelab_clock::watch_filter(Arc::downgrade(&supervisor) as _);
 
@@ -63,8 +60,7 @@ impl Supervisor {
     }
 
     pub(super) fn blocked(&self) -> BlockedAttempts {
-        let state = lock(&self.state);
-        BlockedAttempts { hosts: state.network.other_hosts(), ..state.files.blocked.clone() }
+        lock(&self.state).policy.blocked()
     }
 
     fn serve(&self, stop: &PipeReader) {
@@ -84,7 +80,9 @@ impl Supervisor {
             }
             for (listener, events) in listeners.iter().zip(asked) {
                 if events.contains(PollFlags::POLLIN) {
-                    state.answer(listener);
+                    if let Some(question) = listener.receive() {
+                        listener.answer(&question, state.policy.answer(&question));
+                    }
                 } else if events.contains(PollFlags::POLLHUP) {
                     state.listeners.retain(|other| !Arc::ptr_eq(other, listener));
                 }
@@ -123,103 +121,30 @@ fn poll_all<'a>(sources: impl Iterator<Item = BorrowedFd<'a>>, timeout: PollTime
     sources.iter().map(|source| source.revents().unwrap_or(PollFlags::empty())).collect()
 }
 
-impl SupervisorState {
-    fn answer(&mut self, listener: &Listener) {
-        let Some(question) = listener.receive() else { return };
-        let answer = self.decide(&question).unwrap_or_else(|error| {
-            // Any other error means that the arguments are invalid, or that the caller has ended.
-            if error.kind() == io::ErrorKind::PermissionDenied {
-                self.network.note_unknown_host();
-            }
-            Answer::Refuse(
-                error
-                    .raw_os_error()
-                    .filter(|code| *code != libc::ENOENT)
-                    .map_or(Errno::EBADF, Errno::from_raw),
-            )
-        });
-        listener.answer(&question, answer);
-    }
-
-    fn decide(&mut self, question: &Question) -> io::Result<Answer> {
-        let caller = Caller(question.thread);
-        let [socket, first, second, _, address, length] = question.arguments;
-        let socket = socket as i32;
-        match question.call {
-            libc::SYS_bind | libc::SYS_listen => {
-                self.network.note_own_socket(caller.socket_inode(socket)?);
-                self.files.find_own_channels();
-                if question.call == libc::SYS_bind
-                    && let Peer::Path(path) = caller.read_peer(first, second)?
-                {
-                    return Ok(self.files.create_channel(&caller.locate(libc::AT_FDCWD, &path)));
-                }
-                Ok(Answer::Allow)
-            }
-            libc::SYS_connect => self.reach(caller, socket, caller.read_peer(first, second)?, None),
-            libc::SYS_sendto => {
-                self.reach(caller, socket, caller.read_peer(address, length)?, Some([first, second]))
-            }
-            libc::SYS_sendmsg => self.send_messages(caller, socket, first, 1),
-            libc::SYS_sendmmsg => {
-                self.send_messages(caller, socket, first, u64::from(second as u32).min(MESSAGE_LIMIT))
-            }
-            _ => Ok(self.files.decide(caller, question)),
-        }
-    }
-
-    /// Allows the messages only if each of them is allowed.
-    fn send_messages(
-        &mut self,
-        caller: Caller,
-        socket: i32,
-        messages: u64,
-        count: u64,
-    ) -> io::Result<Answer> {
-        for index in 0..count {
-            // A `msghdr` begins with the address, its length, the pieces of the content, and their number.
-            let [address, length, pieces, piece_count] =
-                caller.read_words(messages.wrapping_add(index * MESSAGE_BYTES))?;
-            let content = if piece_count == 0 { [0, 0] } else { caller.read_words(pieces)? };
-            match self.reach(caller, socket, caller.read_peer(address, length)?, Some(content))? {
-                Answer::Allow => {}
-                answer => return Ok(answer),
-            }
-        }
-        Ok(Answer::Allow)
-    }
-
-    /// Decides about a connect, or about a send with the address and the length of its `content`.
-    fn reach(
-        &mut self,
-        caller: Caller,
-        socket: i32,
-        peer: Peer,
-        content: Option<[u64; 2]>,
-    ) -> io::Result<Answer> {
-        match peer {
-            Peer::None => self.network.use_connected(caller, socket, content),
-            Peer::Ip(address) => self.network.reach(caller, socket, address, content),
-            Peer::Path(path) => Ok(self.files.connect(&caller.locate(libc::AT_FDCWD, &path))),
-            Peer::Abstract(name) if self.files.has_all_sockets || self.network.is_own_name(&name) => {
-                Ok(Answer::Allow)
-            }
-            Peer::Abstract(_) => Ok(Answer::Refuse(Errno::ECONNREFUSED)),
-            Peer::Other if self.network.has_host_network() => Ok(Answer::Allow),
-            Peer::Other => Ok(Answer::Refuse(Errno::EAFNOSUPPORT)),
-        }
-    }
-}
-
-/// Sends a listener to the supervisor of the sandbox in `folder`.
-pub(super) fn hand_over(folder: &Path, listener: &OwnedFd) -> io::Result<()> {
+/// Returns a connection to the supervisor of the sandbox in `folder`.
+pub(super) fn connect(folder: &Path) -> io::Result<UnixDatagram> {
     let socket = UnixDatagram::unbound()?;
     socket.connect(socket_path(&File::open(folder)?))?;
+    Ok(socket)
+}
+
+/// Puts this thread under a filter, and hands the filter's listener to a supervisor.
+pub(super) fn submit(connection: UnixDatagram, filter: &[Instruction]) -> io::Result<()> {
+    // Under the filter, sending the listener would itself wait for an answer. So another thread sends it.
+    let (sender, receiver) = mpsc::channel();
+    let courier = std::thread::Builder::new()
+        .spawn(move || hand_over(&connection, &receiver.recv().map_err(io::Error::other)?))?;
+    let listener = step("installing the filter for system calls", bpf::filter_system_calls(filter))?;
+    sender.send(listener).map_err(io::Error::other)?;
+    step("reaching fencelab", courier.join().unwrap_or_else(|_| Err(io::ErrorKind::Interrupted.into())))
+}
+
+fn hand_over(socket: &UnixDatagram, listener: &OwnedFd) -> io::Result<()> {
     let descriptors = [listener.as_fd()];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     control.push(SendAncillaryMessage::ScmRights(&descriptors));
-    rustix::net::sendmsg(&socket, &[IoSlice::new(&[0])], &mut control, SendFlags::NOSIGNAL)?;
+    rustix::net::sendmsg(socket, &[IoSlice::new(&[0])], &mut control, SendFlags::NOSIGNAL)?;
     Ok(())
 }
 
