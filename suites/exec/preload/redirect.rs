@@ -1,6 +1,7 @@
 //! A library for `LD_PRELOAD` that does the work of a network namespace and of mounts where those are missing. It leads
 //! the address of a device to the socket that stands for the device, and starts a wrapper in place of a program. It
-//! also [repeats](restart) the calls that a signal has interrupted only because of the filter.
+//! also [repeats](restart) the calls that a signal has interrupted only because of the filter, and spares the filter
+//! the [reads of ordinary files](reads).
 //!
 //! The library protects nothing. The sandbox's filter stops a program that ignores it.
 //!
@@ -68,6 +69,8 @@ macro_rules! original {
     }};
 }
 
+#[path = "redirect/reads.rs"]
+mod reads;
 #[path = "redirect/restart.rs"]
 mod restart;
 
@@ -80,6 +83,7 @@ unsafe extern "C" fn start(_: c_int, arguments: Strings, variables: Strings) {
     // SAFETY: the names are C strings, and the loader passes the lists that execve(2) takes.
     unsafe {
         REDIRECTS.store(getenv(c"FENCELAB_REDIRECTS".as_ptr()), Relaxed);
+        reads::REPLACED_NAMES.store(getenv(c"FENCELAB_REPLACED".as_ptr()), Relaxed);
         if let Some(wrapper) = find_wrapper(text(getenv(c"FENCELAB_WRAPPERS".as_ptr()))) {
             original!(c"execve"(wrapper.as_ptr() => *const u8, arguments => Strings, variables => Strings) -> c_int);
         }

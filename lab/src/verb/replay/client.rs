@@ -101,7 +101,8 @@ impl TranscriptClient {
             replayed.run.device.as_ref().is_some_and(|device| device.has_left_recording);
         let has_failed = !replayed.run.exit.is_success() || !replayed.run.made_contact;
         if !blocked.channels.is_empty() {
-            row.notes.extend(blocked.describe_paths());
+            let is_new = |note: &String| replayed.verdict != ActionVerdict::Undecided(note.clone());
+            row.notes.extend(blocked.describe_paths().into_iter().filter(is_new));
         } else if differs && has_failed && !has_sent_other_request && blocked.hosts.is_empty() {
             row.notes.push(sandbox::ADVICE.to_owned());
         }

@@ -221,6 +221,7 @@ fn a_script_that_ignores_a_blocked_attempt_cannot_pass() {
     let line = nix::unistd::ttyname(&terminal.slave).unwrap();
     let send =
         "python3 -c \"import socket as s; s.socket(s.AF_UNIX, s.SOCK_DGRAM).sendto(b'off', 'datagrams')\"";
+    let verbs = ["replay off.jsonl", "test off.jsonl --no-wait --cases 1"];
 
     for (attempt, path) in [
         (connect("daemon"), fixture.path("daemon")),
@@ -229,8 +230,8 @@ fn a_script_that_ignores_a_blocked_attempt_cannot_pass() {
         (format!("echo off >{}", line.display()), line),
     ] {
         fixture.write("script", format!("{attempt}\n{command} off"));
-        for machine in Machine::PROTECTED {
-            let test = machine.run(&fixture, "fencelab test off.jsonl --no-wait --cases 1 -- sh script");
+        for (machine, verb) in Machine::PROTECTED.into_iter().flat_map(|it| verbs.map(|verb| (it, verb))) {
+            let test = machine.run(&fixture, &format!("fencelab {verb} -- sh script"));
 
             let name = path.file_name().unwrap().display();
             test.assert_exit(Exit::Untested)

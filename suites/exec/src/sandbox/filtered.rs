@@ -52,6 +52,7 @@ const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/redirect.so"));
 const LIBRARY_FILE: &str = "redirect.so";
 /// The variables that the library reads.
 const REDIRECTS_VARIABLE: &str = "FENCELAB_REDIRECTS";
+const REPLACED_VARIABLE: &str = "FENCELAB_REPLACED";
 const WRAPPERS_VARIABLE: &str = "FENCELAB_WRAPPERS";
 
 /// The sockets of the sandbox that agents share.
@@ -95,10 +96,6 @@ impl FilteredSandbox {
         let (wrappers, replacements) = sort_replacements(folder, reach)?;
         let is_redirected = !reach.devices.is_empty() || !wrappers.is_empty();
         let has_library = is_redirected || reach.layout().is_none() && suits_programs(folder);
-        if has_library {
-            fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
-            plan.variables.push((WRAPPERS_VARIABLE.to_owned(), wrappers));
-        }
         let is_read_only = matches!(reach.files, FileReach::Private);
         let homes = if is_read_only { PrivateHomes::create(folder)? } else { PrivateHomes::default() };
         plan.variables
@@ -109,6 +106,12 @@ impl FilteredSandbox {
             }
             None => None,
         };
+        let files = FilePolicy::new(folder, reach, replacements, homes);
+        if has_library {
+            fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
+            plan.variables.push((WRAPPERS_VARIABLE.to_owned(), wrappers));
+            plan.variables.push((REPLACED_VARIABLE.to_owned(), files.replaced_names()));
+        }
         let asked = AskedCalls {
             every_send: reach.watch() == HostWatch::Every,
             changes: is_read_only,
@@ -121,7 +124,7 @@ impl FilteredSandbox {
         fencelab_base::process::adopt_orphans()?;
         let policy = FilterPolicy {
             network: NetworkPolicy::new(network, &reach.devices, sockets.clone().unwrap_or_default()),
-            files: FilePolicy::new(folder, reach, replacements, homes),
+            files,
         };
         let (supervisor, _running) = Supervisor::start(folder, policy)?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));

@@ -119,7 +119,7 @@ fn run_and_judge(
         let run = ClientRunner { settings, credentials: &settings.credentials, ..*runner }.masked(run);
         let case = job.recorded.plain_case(&job.device, &job.subject);
         let (verdict, plug) = judge(&job.recorded, &case, &run, settings.is_recorded_client);
-        let verdict = verdict.with_other_hosts(&output.blocked);
+        let verdict = verdict.with_blocked(&output.blocked);
         ReplayedAction {
             verdict,
             plug,

@@ -45,9 +45,15 @@ impl ActionVerdict {
         Self::Differs(why)
     }
 
-    /// Withdraws a pass if a command has also tried other hosts, because nothing shows what it would have sent them.
-    pub(super) fn with_other_hosts(self, blocked: &BlockedAttempts) -> Self {
-        let Some(hosts) = blocked.host_list().filter(|_| self == Self::AsRecorded) else { return self };
+    /// Withdraws a pass if a command has also tried other hosts, sockets or device files, because nothing shows what it
+    /// would have sent them.
+    pub(super) fn with_blocked(self, blocked: &BlockedAttempts) -> Self {
+        if self != Self::AsRecorded {
+            return self;
+        }
+        let Some(hosts) = blocked.host_list() else {
+            return blocked.describe_paths().into_iter().next().map_or(self, Self::Undecided);
+        };
         Self::Undecided(format!(
             "the command also tried to reach {hosts}, and the recording does not cover that. If that is a second \
              device, record the command again with a --device for each. If it is a service such as a vault, add --host-network"

@@ -76,6 +76,11 @@ impl FilePolicy {
         }
     }
 
+    /// Returns a line for the name of each file that is replaced.
+    pub(super) fn replaced_names(&self) -> OsString {
+        self.replaced_names.iter().flat_map(|name| [name.as_os_str(), "\n".as_ref()]).collect()
+    }
+
     /// Decides about a call with paths.
     pub(super) fn decide(&mut self, caller: Caller, question: &Question) -> Answer {
         self.find_own_channels();
