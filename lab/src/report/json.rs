@@ -1,4 +1,4 @@
-//! Writes and reads the JSON report (docs/reference/report-format.md). One type serves both directions, so a stored report
+//! Writes and reads the JSON report (lab/REPORTS.md). One type serves both directions, so a stored report
 //! goes through the same code as a fresh one.
 
 use std::collections::BTreeMap;

@@ -67,12 +67,12 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     );
 
     // The documentation lists exactly these fields.
-    let page = std::fs::read_to_string(workspace().join("docs/reference/report-format.md")).unwrap();
+    let page = std::fs::read_to_string(workspace().join("lab/REPORTS.md")).unwrap();
     for name in
         names(&report).into_iter().chain(names(finding)).chain(names(cause)).chain(names(&report["table"][0]))
     {
         let documented = page.contains(&format!("`{name}`")) || page.contains(&format!("\"{name}\""));
-        assert!(documented, "docs/reference/report-format.md does not know `{name}`");
+        assert!(documented, "lab/REPORTS.md does not know `{name}`");
     }
 
     let html = std::fs::read_to_string(at("r.html")).unwrap();
