@@ -45,11 +45,11 @@ impl Severity {
 }
 
 macro_rules! kinds {
-    ($($(#[$doc:meta])* $kind:ident $name:literal $severity:ident,)*) => {
+    ($($kind:ident $name:literal $severity:ident $meaning:literal,)*) => {
         /// The kinds of findings.
         #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
         pub enum FindingKind {
-            $($(#[$doc])* #[serde(rename = $name)] $kind,)*
+            $(#[doc = $meaning] #[serde(rename = $name)] $kind,)*
         }
 
         impl FindingKind {
@@ -67,109 +67,115 @@ macro_rules! kinds {
             pub fn severity(self) -> Severity {
                 match self { $(Self::$kind => Severity::$severity,)* }
             }
+
+            /// Returns its explanation in the manual.
+            #[must_use]
+            pub fn meaning(self) -> &'static str {
+                match self { $(Self::$kind => $meaning,)* }
+            }
         }
     };
 }
 
 kinds! {
-    /// The logs show a fencing that failed, and no later one that succeeded.
-    FencingFailed "fencing-failed" Error,
-    /// `stonith-enabled` is false.
-    FencingDisabled "fencing-disabled" Error,
-    /// Nothing can fence a node.
-    UnfenceableNode "unfenceable-node" Error,
-    /// A host map, host list or level names something that is not a node.
-    UnknownNode "unknown-node" Error,
-    /// A level has a device that is missing, or is not for the node.
-    BrokenLevel "broken-level" Error,
-    /// Two nodes are fenced by the same plug.
-    SharedPlug "shared-plug" Error,
-    /// The feeds of a node are not switched off together.
-    SplitFeeds "split-feeds" Error,
-    /// Only its own target can run a device.
-    VictimOnly "victim-only" Error,
-    /// No node can run a device.
-    UnusableDevice "unusable-device" Error,
-    /// An agent lacks an option that it needs.
-    MissingOption "missing-option" Error,
-    /// An agent refuses the value of an option, or an action.
-    InvalidValue "invalid-value" Error,
-    /// With these options an agent is known to lie.
-    LyingOption "lying-option" Error,
-    /// A node can count as fenced by an agent that switches nothing.
-    IdleAgent "idle-agent" Error,
-    /// A node can count as fenced although sbd has not reset it.
-    UnsafeSbd "unsafe-sbd" Error,
-    /// sbd or Pacemaker does not start, or sbd resets healthy nodes.
-    BrokenSbd "broken-sbd" Error,
-    /// A file system or volume group on DRBD lacks its order or its colocation.
-    UnboundMount "unbound-mount" Error,
-    /// In a rehearsal, an agent reported success and did not fence.
-    RehearsalLied "rehearsal-lied" Error,
-    /// In a rehearsal, an agent could not use a plug or an option.
-    RehearsalFailed "rehearsal-failed" Error,
-    /// A real device says that the plug of an online node is off.
-    PlugOff "plug-off" Error,
-    /// A real device does not have the plug of a node.
-    PlugUnknown "plug-unknown" Error,
-    /// An agent cannot read the state from its real device.
-    ProbeFailed "probe-failed" Error,
-    /// In a rehearsal, an agent fenced only with a login that its device lacks.
-    NoLogin "no-login" Warning,
-    /// The address of a device cannot work, or dies with the node that it fences.
-    UnusableAddress "unusable-address" Warning,
-    /// The plug or address of a node contains the name of another node.
-    CrossedNames "crossed-names" Warning,
-    /// After one failure, a node cannot be fenced.
-    SingleFailure "single-failure" Warning,
-    /// The logs show a device that fails, or a fencing that was blocked or did not go as it should.
-    FencingTrouble "fencing-trouble" Warning,
-    /// Two nodes fence each other at the same time.
-    FenceRace "fence-race" Warning,
-    /// Two nodes fence each other in turn, because each fences when it boots alone.
-    FenceLoop "fence-loop" Warning,
-    /// After the loss of one node, the others have no quorum, so they do not fence.
-    NoQuorum "no-quorum" Warning,
-    /// Pacemaker ends an agent that is still within its own timeouts.
-    ShortTimeout "short-timeout" Warning,
-    /// The metadata of an agent lacks an option.
-    UnknownOption "unknown-option" Warning,
-    /// An option of Pacemaker is malformed, or two options conflict.
-    InvalidOption "invalid-option" Warning,
-    /// An option of the cluster has no effect in this version of Pacemaker.
-    IgnoredOption "ignored-option" Warning,
-    /// An option of the cluster lets two partitions run the same resources.
-    UnsafeOption "unsafe-option" Warning,
-    /// A setting of sbd or of the watchdog is risky, or has no effect.
-    SbdSetting "sbd-setting" Warning,
-    /// A node never registers its reservation key.
-    NoUnfencing "no-unfencing" Warning,
-    /// `fence_mpath` lacks its disks or its keys.
-    ReservationSetting "reservation-setting" Warning,
-    /// The status section has a failure of a device.
-    FailedDevice "failed-device" Warning,
-    /// The version of Pacemaker is newer than any that the check knows.
-    UnknownVersion "unknown-version" Unknown,
-    /// Only a device itself knows which nodes it fences.
-    UnknownTargets "unknown-targets" Unknown,
-    /// The logs show no fencing, or not its end.
-    LogIncomplete "log-incomplete" Unknown,
-    /// There is no metadata for an agent.
-    UnknownAgent "unknown-agent" Unknown,
-    /// A part of the configuration cannot be evaluated.
-    NotEvaluated "not-evaluated" Unknown,
-    /// An agent is known to lie, whatever its options.
-    LyingAgent "lying-agent" Note,
-    /// An agent speaks IPMI 1.5, which current BMCs refuse.
-    OldProtocol "old-protocol" Note,
-    /// A fenced node loses its disks, but keeps running.
-    ReservationOnly "reservation-only" Note,
-    /// A value differs from what the vendors recommend.
-    RecommendedValue "recommended-value" Note,
-    /// The input lacks files that would show whether sbd is set up right.
-    SbdNotChecked "sbd-not-checked" Note,
-    /// One PDU powers a node and its BMC.
-    SharedPower "shared-power" Note,
+    FencingFailed "fencing-failed" Error
+        "The logs show that fencing failed and did not succeed later.",
+    FencingDisabled "fencing-disabled" Error
+        "Fencing is switched off.",
+    UnfenceableNode "unfenceable-node" Error
+        "Nothing can fence a node.",
+    UnknownNode "unknown-node" Error
+        "A setting refers to a node that does not exist.",
+    BrokenLevel "broken-level" Error
+        "A fencing level has a missing or wrong device.",
+    SharedPlug "shared-plug" Error
+        "Two nodes share a plug, BMC or reservation key.",
+    SplitFeeds "split-feeds" Error
+        "A node's redundant power feeds are not switched off together.",
+    VictimOnly "victim-only" Error
+        "A device can run only on the node that it fences.",
+    UnusableDevice "unusable-device" Error
+        "A device is disabled, or banned from every node.",
+    MissingOption "missing-option" Error
+        "An option that the agent requires is not set.",
+    InvalidValue "invalid-value" Error
+        "The agent rejects an option's value, or the value is still a placeholder such as `PLUG`.",
+    LyingOption "lying-option" Error
+        "A setting makes the agent report a false success. If the setting is the agent's default, this is a note.",
+    IdleAgent "idle-agent" Error
+        "An agent can report success without switching anything.",
+    UnsafeSbd "unsafe-sbd" Error
+        "A node can count as fenced before sbd resets it.",
+    BrokenSbd "broken-sbd" Error
+        "sbd or Pacemaker does not start, or resets healthy nodes. In some cases this is only a note.",
+    UnboundMount "unbound-mount" Error
+        "A file system or volume group on DRBD lacks an order after the promotion, or a colocation with the promoted role. Or a file system does not follow such a group. Also reported if several mounts follow one DRBD resource and nothing follows another.",
+    RehearsalLied "rehearsal-lied" Error
+        "In the rehearsal, the agent reported a false success.",
+    RehearsalFailed "rehearsal-failed" Error
+        "In the rehearsal, the agent failed.",
+    PlugOff "plug-off" Error
+        "The real device reports an online node's plug as off, or the built-in and installed agents report different states.",
+    PlugUnknown "plug-unknown" Error
+        "The real device lacks a node's plug or Redfish system, or lists no plugs. Also reported if there are several systems and `systems_uri` is not set.",
+    ProbeFailed "probe-failed" Error
+        "The agent cannot read the real device's state. Also reported if a slow monitor or a secret with a wrong checksum would stop Pacemaker from starting the device.",
+    NoLogin "no-login" Warning
+        "In the rehearsal, an agent needed a login that is not configured.",
+    UnusableAddress "unusable-address" Warning
+        "A device's address cannot work, or becomes unreachable when the node fails.",
+    CrossedNames "crossed-names" Warning
+        "A node's plug or BMC is named after another node, either in the configuration or on the real device.",
+    SingleFailure "single-failure" Warning
+        "A single failure can make fencing impossible. In some cases this is only a note.",
+    FencingTrouble "fencing-trouble" Warning
+        "The logs show a failing device, or fencing that was blocked or faulty. Also reported if the CIB shows that a node left without being fenced.",
+    FenceRace "fence-race" Warning
+        "Two nodes can fence each other simultaneously. One node needs a head start of 3 s (8 s with iLO 3 and 4).",
+    FenceLoop "fence-loop" Warning
+        "Two nodes can fence each other in turn, after each reboot.",
+    NoQuorum "no-quorum" Warning
+        "The loss of one node leaves the other nodes without quorum.",
+    ShortTimeout "short-timeout" Warning
+        "Pacemaker gives up before the agent can finish.",
+    UnknownOption "unknown-option" Warning
+        "Neither the agent nor Pacemaker recognises an option.",
+    InvalidOption "invalid-option" Warning
+        "An option is malformed, or conflicts with another.",
+    IgnoredOption "ignored-option" Warning
+        "The cluster's Pacemaker version ignores an option. In some cases this is only a note.",
+    UnsafeOption "unsafe-option" Warning
+        "An option allows a split brain. This includes `requires=quorum` or an ignored stop failure on storage or a virtual machine, and a clone of a file system such as XFS. In some cases this is only a note.",
+    SbdSetting "sbd-setting" Warning
+        "A setting of sbd is risky or has no effect.",
+    NoUnfencing "no-unfencing" Warning
+        "A node never registers its reservation key.",
+    ReservationSetting "reservation-setting" Warning
+        "`fence_mpath` lacks disks or keys.",
+    FailedDevice "failed-device" Warning
+        "A device's start or monitor failed, or all devices are stopped. In some cases this is only a note.",
+    UnknownVersion "unknown-version" Unknown
+        "Pacemaker is newer than 3.0.3.",
+    UnknownTargets "unknown-targets" Unknown
+        "Only the device knows which nodes it can fence. In some cases this is only a note.",
+    LogIncomplete "log-incomplete" Unknown
+        "The logs contain no fencing, omit its result, or only hint at a failure.",
+    UnknownAgent "unknown-agent" Unknown
+        "The agent has no metadata.",
+    NotEvaluated "not-evaluated" Unknown
+        "A part of the input is missing or not understood.",
+    LyingAgent "lying-agent" Note
+        "The agent has a known bug with no known safe workaround.",
+    OldProtocol "old-protocol" Note
+        "`lanplus` is not set, and most BMCs refuse IPMI 1.5.",
+    ReservationOnly "reservation-only" Note
+        "A fenced node loses its disks, but keeps running.",
+    RecommendedValue "recommended-value" Note
+        "A value differs from the vendors' advice.",
+    SbdNotChecked "sbd-not-checked" Note
+        "sbd's files are missing from the input.",
+    SharedPower "shared-power" Note
+        "One PDU powers a node and its BMC.",
 }
 
 impl FindingKind {

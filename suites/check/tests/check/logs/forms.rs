@@ -252,7 +252,7 @@ fn a_line_cannot_paint_the_terminal() {
 
 #[test]
 fn the_manual_lists_each_cause() {
-    let page = include_str!("../../../../../docs/reference/log-causes.md");
+    let page = include_str!("../../../../../docs/reference/check.md");
     for kind in CauseKind::ALL {
         assert!(page.contains(&format!("`{}`", kind.name())), "{kind:?}");
     }
