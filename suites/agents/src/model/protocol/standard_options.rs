@@ -1,4 +1,4 @@
-//! The standard options of fence agents, each with its meaning. docs/reference/options.md shows this table.
+//! The standard options of fence agents, each with its meaning. suites/agents/CASES.md shows this table.
 
 use crate::model::flag;
 use crate::model::metadata::{AgentMetadata, AgentParameter};
@@ -136,7 +136,7 @@ pub(crate) fn is_set_by_default(name: &str, metadata: &AgentMetadata) -> bool {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../../../docs/reference/options.md");
+    const PAGE: &str = include_str!("../../../CASES.md");
 
     #[test]
     fn the_documented_table_is_this_one() {

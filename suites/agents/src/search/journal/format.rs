@@ -1,4 +1,4 @@
-//! The lines of a journal, as docs/reference/search.md describes them. Each is a JSON object.
+//! The lines of a journal, as suites/agents/README.md describes them. Each is a JSON object.
 //!
 //! These types are the file format. They name things by the words of the command line and of the JSON report, so that the types of
 //! the search can change freely.
