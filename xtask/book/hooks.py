@@ -26,12 +26,11 @@ SEARCH_WEIGHTS = {
     "design.md": 0.3,
     "safety.md": 0.5,
     # These two have so many words that they match almost any question.
-    "reference/catalogue.md": 0.1,
+    f"{OUTSIDE}/transcripts/catalogue.md": 0.1,
     "reference/commands.md": 0.5,
     # The search takes the word "fence" for the beginning of each of its names.
     "reference/environment.md": 0.1,
-    "reference/fabric-report.md": 0.5,
-    "reference/report-format.md": 0.5,
+    f"{OUTSIDE}/lab/REPORTS.md": 0.5,
     f"{OUTSIDE}/CHANGELOG.md": 0.3,
     f"{OUTSIDE}/": 0.6,
 }

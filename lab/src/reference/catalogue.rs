@@ -8,7 +8,7 @@ use fencelab_devices::corpus::Corpus;
 use super::{table, workspace};
 
 const LEGEND: &str = "Agents are listed without `fence_`, and `known` says \
-                      [how the device is known](../devices/verifying.md#how-a-device-is-known).";
+                      [how the device is known](../docs/devices/verifying.md#how-a-device-is-known).";
 
 pub(super) fn render() -> String {
     let remarks = written_remarks();
@@ -25,7 +25,7 @@ fn devices() -> Vec<DeviceSummary> {
 
 /// Returns the remarks by the ids of their devices.
 fn written_remarks() -> BTreeMap<String, String> {
-    let page = std::fs::read_to_string(workspace().join("docs/reference/catalogue.md")).unwrap();
+    let page = std::fs::read_to_string(workspace().join("transcripts/catalogue.md")).unwrap();
     let (_, rows) = page.split_once("| --- | --- |\n").expect("the page has the table of remarks");
 
     let mut remarks = BTreeMap::new();
@@ -40,7 +40,7 @@ fn device_row(device: &DeviceSummary, remarks: &BTreeMap<String, String>) -> [St
     let id = device.id.as_str();
     let agents = Vec::from_iter(device.agents.iter().map(|name| name.trim_start_matches("fence_")));
     [
-        format!("[{id}](../../transcripts/corpus/{id}/device.toml)"),
+        format!("[{id}](corpus/{id}/device.toml)"),
         crate::verb::list::model(device),
         device.plugs.len().to_string(),
         device.protocols.join(", "),

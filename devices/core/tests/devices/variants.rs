@@ -140,7 +140,7 @@ fn each_common_variant_loads_and_is_documented() {
         let product = seen_on.as_ref().map_or("–", |seen| &seen.product);
         rows.push(format!("| `{name}` | {face} | {what} | {duty} | {source} | {basis} | {product} |"));
     }
-    let page = include_str!("../../../../docs/reference/variants.md");
+    let page = include_str!("../../../VARIANTS.md");
     assert_eq!(page.lines().filter(|line| line.starts_with("| `")).collect::<Vec<_>>(), rows);
 }
 

@@ -54,7 +54,7 @@ pub enum SafetyError {
     /// The request names a plug by a value that the real device may use for another one.
     #[error(
         "the device folder takes {alias:?} for plug {plug}, but the device's answers have not shown that; copy the folder, write \
-         the real ids into it, and name the copy in `like` (docs/reference/guard.md)"
+         the real ids into it, and name the copy in `like` (docs/reference/lab.md)"
     )]
     UnconfirmedAlias {
         /// The value in the request.
