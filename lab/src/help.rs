@@ -3,7 +3,7 @@
 //! clap wraps the text below the options like prose, which breaks commands. It prints a template as it is, so the text is laid out
 //! here and becomes a part of the template.
 
-mod short;
+pub(crate) mod short;
 
 use std::ffi::OsString;
 

@@ -9,7 +9,7 @@ use crate::terminal::wrap_text;
 
 /// The size of the screen that a short help fits on.
 const SCREEN_LINES: usize = 24;
-const SCREEN_WIDTH: u16 = 80;
+pub(crate) const SCREEN_WIDTH: u16 = 80;
 
 /// The width of the widest column of names. A longer name gets a line of its own.
 const NAME_WIDTH: usize = 24;
@@ -39,7 +39,7 @@ const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
 type HelpRow = (String, String);
 
 /// Returns the command line with the short help in place of each help.
-pub(super) fn command(width: u16) -> Command {
+pub(crate) fn command(width: u16) -> Command {
     // Usage lines and the names of values are known only after the build.
     let mut built = Cli::command();
     built.build();

@@ -1,4 +1,4 @@
-//! Renders the help of all commands as one page of Markdown.
+//! Renders the help of all commands as one page of Markdown: the short help for a clone, and the long help for the book.
 
 use std::sync::LazyLock;
 
@@ -6,7 +6,7 @@ use clap::{Arg, Command, CommandFactory};
 use regex::{Captures, Regex};
 
 use crate::cli::Cli;
-use crate::help::GROUPS;
+use crate::help::{GROUPS, short};
 
 /// What needs care in a text of the help: code, a page of the manual, an option, and the signs of Markdown.
 static MARKUP: LazyLock<Regex> = LazyLock::new(|| {
@@ -18,16 +18,43 @@ pub(super) fn render() -> String {
     let mut root = Cli::command().disable_help_subcommand(true);
     root.build();
 
+    render_groups(|name| section(root.find_subcommand(name).unwrap(), &root))
+}
+
+pub(super) fn render_short() -> String {
+    let root = short::command(short::SCREEN_WIDTH);
+
+    render_groups(|name| short_section(root.find_subcommand(name).unwrap(), name))
+}
+
+/// Renders an index of the verbs, and then the section of each verb.
+fn render_groups(render_verb: impl Fn(&str) -> String) -> String {
     let mut index = Vec::new();
     let mut sections = String::new();
     for (title, names) in GROUPS {
         let links = Vec::from_iter(names.iter().map(|name| format!("[`{name}`](#fencelab-{name})")));
         index.push([title.to_owned(), links.join(", ")]);
         for name in names {
-            sections += &section(root.find_subcommand(name).unwrap(), &root);
+            sections += &render_verb(name);
         }
     }
     super::table(["group", "commands"], index) + "\n" + &sections
+}
+
+/// Renders what `-h` prints for a command, and then for its subcommands. `path` is a name such as `lab plan`.
+fn short_section(command: &Command, path: &str) -> String {
+    let help = command.clone().render_help().to_string();
+    // The last paragraph only refers to `--help`, as the top of the page does.
+    let (help, _) = help.trim_end().rsplit_once("\n\n").unwrap();
+    let mut text = format!("## fencelab {path}\n\n```text\n{help}\n```\n\n");
+
+    // The verbs of `stack` test the stack itself, so its own help, which lists them, is enough here.
+    if path != "stack" {
+        for verb in command.get_subcommands().filter(|verb| !verb.is_hide_set()) {
+            text += &short_section(verb, &format!("{path} {}", verb.get_name()));
+        }
+    }
+    text
 }
 
 /// Renders a command, and then its subcommands.

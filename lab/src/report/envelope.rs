@@ -1,6 +1,6 @@
 //! Writes and recognises the JSON reports of all verbs, which begin with their kind, format, exit code and answer.
 //!
-//! docs/reference/reports.md describes these members. What follows them is the business of each verb.
+//! docs/reference/reports.md describes these members. What follows them is the business of each verb, and is in lab/REPORTS.md.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -46,6 +46,21 @@ const EARLIER_REPORTS: [(ReportKind, &[&str]); 8] = [
 const FIRST_MEMBERS: [&str; 6] = ["format", "answer", "fabric", "replay", "ocf_report", "runs"];
 
 impl ReportKind {
+    /// The kinds that the manual lists.
+    #[cfg(test)]
+    pub(crate) const ALL: [Self; 10] = [
+        Self::Test,
+        Self::Compare,
+        Self::Replay,
+        Self::BenchAgent,
+        Self::BenchFabric,
+        Self::Check,
+        Self::Drill,
+        Self::Ocf,
+        Self::Quorum,
+        Self::Verify,
+    ];
+
     /// Returns the version that this program writes. The first number changes when a member is removed or changes
     /// its meaning, and the second when one is added.
     pub(crate) const fn format(self) -> &'static str {
