@@ -58,9 +58,10 @@ pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
     page.extend(rows.iter().map(|row| row.render(version)));
     page += &lists_of_agents(&agents);
 
-    page += "\n## Each bug in detail\n\nThe command below each agent shows its bug. The mistakes, the explanations beside the \
+    page += "\n## Each bug in detail\n\nThe commands below each entry show the bug, one for each agent. The mistakes, the explanations beside the \
              line numbers and a few titles are model-labelled: a model wrote them from the agents' source. What follows the name \
-             of a document is our reading of it, and no quotation.\n";
+             of a document is our reading of it, and no quotation. *Possibly* means that we know of no source that shows a \
+             node of this product to be harmed in this way.\n";
     page.extend((1..).zip(bugs).map(|(number, bug)| bug_section(number, bug, version)));
     page
 }
@@ -108,18 +109,75 @@ fn describe_needs(record: &UnsafeRecord<'_>) -> String {
     if needs.is_empty() { describe_situation(record.situation()).to_owned() } else { needs.join(" and ") }
 }
 
+/// Renders a bug. Agents whose lines have the same explanation share one entry.
 fn bug_section(number: usize, bug: &UnsafeBug<'_>, version: &str) -> String {
     let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
-    for record in &bug.records {
-        let (name, device) = (&record.agent.name, &record.case.device);
-        let release = describe_release(record.agent, version);
-        section += &format!("\n**{name}**{release} on {device}: {}.\n\n", record.title());
-
-        let facts = [describe_cause(record), Some(how_real(record)), describe_workaround(record)];
-        section.extend(facts.into_iter().flatten().map(|fact| format!("- {fact}\n")));
-        section += &format!("\n```sh\n{}\n```\n", record.case.replay);
+    for (_, records) in group_by(&bug.records, |record| record.note.as_ref().map(|note| &note.text)) {
+        section += &entry(&records, version);
     }
     section
+}
+
+/// Renders the agents that share a cause, and says each fact once.
+fn entry(records: &[&UnsafeRecord<'_>], version: &str) -> String {
+    let place = |record: &&UnsafeRecord<'_>| {
+        let release = describe_release(record.agent, version);
+        let possibly = if record.case.has_source() { "" } else { " (possibly)" };
+        format!("**{}**{release} on {}{possibly}", record.agent.name, record.case.device)
+    };
+
+    let mut text = String::new();
+    for (title, alike) in group_by(records.iter().copied(), UnsafeRecord::title) {
+        text += &format!("\n{}: {title}.\n", Vec::from_iter(alike.iter().map(place)).join(", "));
+    }
+
+    let conditions = shared_facts(records, |record| record.case.has_source().then(|| how_real(record)));
+    let facts = [shared_cause(records), conditions, shared_facts(records, describe_workaround)].concat();
+    if !facts.is_empty() {
+        text += "\n";
+        text.extend(facts.iter().map(|fact| format!("- {fact}\n")));
+    }
+
+    let commands = String::from_iter(records.iter().map(|record| format!("{}\n", record.case.replay)));
+    text + &format!("\n```sh\n{commands}```\n")
+}
+
+/// Returns the lines of all records with their common explanation, or each line by itself if there is no explanation.
+fn shared_cause(records: &[&UnsafeRecord<'_>]) -> Vec<String> {
+    let mut lines = Vec::from_iter(records.iter().filter_map(|record| record.best_line()));
+    lines.dedup();
+
+    match &records[0].note {
+        Some(note) if !lines.is_empty() => vec![format!("`{}`: {}", lines.join("`, `"), note.text)],
+        _ => shared_facts(records, describe_cause),
+    }
+}
+
+/// Returns each different fact once. A fact that does not hold for all records begins with the names of its agents.
+fn shared_facts(records: &[&UnsafeRecord<'_>], fact: fn(&UnsafeRecord<'_>) -> Option<String>) -> Vec<String> {
+    let mut facts = Vec::new();
+    for (fact, alike) in group_by(records.iter().copied(), fact) {
+        let Some(fact) = fact else { continue };
+        let names = Vec::from_iter(alike.iter().map(|record| record.agent.name.as_str())).join(", ");
+        facts.push(if alike.len() == records.len() { fact } else { format!("{names}: {fact}") });
+    }
+    facts
+}
+
+/// Groups the items that have the same key, in the order in which the keys first appear.
+fn group_by<T: Copy, K: PartialEq>(
+    items: impl IntoIterator<Item = T>,
+    key: impl Fn(T) -> K,
+) -> Vec<(K, Vec<T>)> {
+    let mut groups: Vec<(K, Vec<T>)> = Vec::new();
+    for item in items {
+        let key = key(item);
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, group)) => group.push(item),
+            None => groups.push((key, vec![item])),
+        }
+    }
+    groups
 }
 
 pub(crate) fn describe_cause(record: &UnsafeRecord<'_>) -> Option<String> {
@@ -265,6 +323,22 @@ mod tests {
 
     use super::*;
     use crate::agent::tests::agent;
+
+    #[test]
+    fn no_bug_says_a_cause_twice() {
+        let file = CaseFile::load().unwrap();
+        for bug in crate::records::bugs(&file, &crate::cause_notes::CauseNotes::load().unwrap()) {
+            let section = bug_section(1, &bug, "");
+
+            for record in &bug.records {
+                assert!(section.contains(&record.case.replay.to_string()), "{section}");
+                if let (Some(line), Some(note)) = (record.best_line(), &record.note) {
+                    assert!(section.contains(&format!("`{line}`")), "{section}");
+                    assert_eq!(section.matches(&format!("`: {}\n", note.text)).count(), 1, "{section}");
+                }
+            }
+        }
+    }
 
     #[test]
     fn a_safe_row_names_the_unsafe_devices_of_another_release() {
