@@ -2,6 +2,16 @@
 //!
 //! The marks say which power an action began with, and its power command says where that ended. No word or format of
 //! any device is known here.
+//!
+//! - From the recorded actions and exit codes, fencelab infers the plug's state at the time of each answer. The replay then
+//!   gives the answer that matches the emulated plug's true state.
+//! - A power command is the request in which `off` and `on` differ, or a request that only `reboot` sends. At a console,
+//!   the command takes effect with its last confirmation. If `off` and `on` send the same request and the status changes
+//!   each time, that request is a toggle.
+//! - A command without an answer ends where a known query begins, even if each is a single byte. A request that carries the
+//!   login, as in RIBCL, may still be a query or a command.
+//! - A word that differs between two identical calls, such as a random id, may have any value. Otherwise, a request must
+//!   match the recording, or the result is not observed.
 
 mod signs;
 

@@ -3,6 +3,8 @@
 //! No format is known here. The answer for on is taken, and each word in which the answer for off differs is overwritten.
 //! A number may have one bit for each plug, so the bits in which the two differ stay as they are for on. A correct agent
 //! therefore never reads the result as off.
+//!
+//! For example, `1011` and `1001` give `1071`, and `ON` and `OFF` give `Unknown`.
 
 use std::ops::Range;
 

@@ -1,4 +1,10 @@
 //! Judges for one need by what factor RDMA is better than IP, or why that is unknown.
+//!
+//! Each gain is reported as a factor with a 95 % confidence interval. Calculating the interval requires five runs. For bulk
+//! data, the interval is widened to allow for a timing error of 10 ms in each stream. RDMA counts as better or worse if the
+//! interval excludes 1 and the difference is at least 5 %. Otherwise, the report says "no gain" if the whole interval is
+//! below 1.25. If the interval reaches 1.25, the outcome is unknown. The outcome is also unknown if a transport on the
+//! slower side has failed.
 
 use crate::bench::{FabricReport, RatioInterval, TransportResults};
 use crate::transport::{TransportKind, WaitMode};

@@ -1,4 +1,12 @@
 //! Compares the matrix of a transport with that of a baseline. The worst pair decides each figure.
+//!
+//! The report blames a host only if all its pairs are worse.
+//!
+//! The pairs of a round start their streams together. A pair may pass alone, but be slower than in the baseline whenever
+//! other pairs send. If that holds for several pairs, their rounds of the matrix are repeated. If the pairs stay slow and
+//! pass the control, the fabric is worse, and the report points to a shared uplink.
+//!
+//! At the end of a run, one more message crosses each link. A pair that has failed at any time is worse.
 
 use super::change::{CostKind, CostTarget, FabricChange};
 use super::key_comparison::{ComparedTransport, KeyComparison};

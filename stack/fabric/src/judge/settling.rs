@@ -1,4 +1,7 @@
 //! Finds the figures whose runs differ so much that they would make a weak baseline.
+//!
+//! With `--json`, a figure that has not settled gets one series. A figure has settled if its median would pass against its
+//! best run, again without the best tenth. Where the fastest messages count, it is enough that they have settled.
 
 use super::change::{CostKind, FigureRuns, has_settled};
 use super::key_figures::{KEY_FIGURES, KeyKind};

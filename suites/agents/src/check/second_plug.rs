@@ -1,6 +1,11 @@
 //! Judges `right-plug` by what an agent sends to one recording for its plug and for a second one.
 //!
 //! What differs between the two calls is the *place* of the plug. No word of a device is known here.
+//!
+//! The `conformance` suite runs the recorded actions for both plugs **against the recordings**. If a request differs
+//! from a recorded request only in numbers or in the plug's name, the agent gets the recorded answer. The difference
+//! between the two runs shows which word of a request names the plug. For example, `off 3` and `off 4` differ in their
+//! second word.
 
 use std::collections::{BTreeMap, BTreeSet};
 

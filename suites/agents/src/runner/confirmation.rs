@@ -1,5 +1,12 @@
 //! Confirms the findings of external agents by an ordinary start: as a new process, and in real time.
 //! One finding of each cause is enough.
+//!
+//! Slow confirmations start during the search, because they mostly sleep. Since the search loads the machine, these early
+//! attempts can confirm a finding but never refute it.
+//!
+//! fencelab rules out load if the agent succeeds in the confirmation, and the original case had no fault and took no
+//! virtual time. If the original case ran in real time, load may have caused the finding itself. fencelab then reports that
+//! it could not decide the case.
 
 mod early;
 mod margin;

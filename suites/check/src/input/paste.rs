@@ -2,6 +2,12 @@
 //!
 //! It may mix prose, commands, the output of pcs and crmsh, XML and logs. This module splits it into these
 //! parts, and hands each to its reader.
+//!
+//! Blank lines and comments are ignored, except after a setting of sbd. A line such as `# pcs stonith delete pdu` can be a
+//! comment, or a command after root's prompt. The check reads `#` as a prompt only if a cluster command follows and the
+//! surrounding commands have prompts too. In scripts, and in files named `*.sh`, `*.bash`, `*.crm`, `*.pcs`, `*.conf` or
+//! `sbd`, `#` always starts a comment. The same holds for a configuration listing with no command before it. The report
+//! says how ambiguous lines were interpreted.
 
 mod lines;
 

@@ -1,6 +1,13 @@
 //! Replaces the random delays of `pcmk_delay_max` by their worst case, so that no verdict depends on luck.
 //!
 //! Pacemaker draws a whole number of seconds from `pcmk_delay_base` up to, and not including, `pcmk_delay_max`.
+//!
+//! In a run with matched delays, a node stays on for 3 s after the power command or sbd message. The reason is that two
+//! nodes never request fencing at exactly the same moment. In a real cluster, slightly different random delays can cancel
+//! out that time difference, and the 3 s cover this case.
+//!
+//! When it picks the delays, the drill takes `priority-fencing-delay` and the `delay` of the agents into account. Setting a
+//! different delay for each node on one device requires Pacemaker 2.1.2 or later.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,16 @@
 //! Tells from the times of a node's messages whether it waited for others, or kept a pace of its own.
 //!
 //! A recording has no contents, so these are rules of thumb. They use quartiles, which a few stalls do not move.
+//!
+//! With requests and replies, the duration and the rates are estimates, because a capture shows when a message was sent,
+//! but not why:
+//!
+//! - The delay that all replies have in common is attributed to the recorded link, even if the server caused that delay. A
+//!   longer pause before a request is attributed to the program.
+//! - Two streams that alternate strictly look like requests and replies. If those streams saturated the recorded link, they
+//!   are replayed faster on a faster link.
+//! - Requests at a regular, round interval, such as every 50 ms, are assumed to be sent by a timer.
+//! - Long replies that saturate the recorded link without a pause are treated as a stream.
 
 /// Fewer times show no habit.
 const SAMPLES_MIN: usize = 5;

@@ -2,6 +2,13 @@
 //!
 //! A wrong reading costs only a case. A form can make a change worse only if the earlier version has asked for
 //! it too, and has worked with it.
+//!
+//! fencelab looks for the prefixes, suffixes, separators and words that the code compares its input with. It reads the
+//! conditions around the change, the statements before the change, and the callers of the changed function.
+//!
+//! - If a condition tests the plug, `list` and `monitor` are also called with a plug.
+//! - If an exception handler has changed, the device answers with an error.
+//! - If the use of an option has changed, the variants that set this option are run.
 
 use std::collections::BTreeSet;
 

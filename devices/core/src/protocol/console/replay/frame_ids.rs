@@ -2,6 +2,9 @@
 //!
 //! No format is known here. A byte is an id if it counts the frames of a session, or if it differs between two calls
 //! of `status` that have found the same state.
+//!
+//! An id in a frame may have any value, and the answer echoes that value. The first frame of a session may also contain a
+//! name that changes with each call but has a fixed length, such as an MQTT client id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
