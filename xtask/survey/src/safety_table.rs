@@ -61,7 +61,8 @@ pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
     page += "\n## Each bug in detail\n\nThe commands below each entry show the bug, one for each agent. The mistakes, the explanations beside the \
              line numbers and a few titles are model-labelled: a model wrote them from the agents' source. What follows the name \
              of a document is our reading of it, and no quotation. *Possibly* means that we know of no source that shows a \
-             node of this product to be harmed in this way.\n";
+             node of this product to be harmed in this way. If any other entry names no source for its \
+             condition, the device works as usual, and the call alone shows the bug.\n";
     page.extend((1..).zip(bugs).map(|(number, bug)| bug_section(number, bug, version)));
     page
 }
@@ -131,7 +132,7 @@ fn entry(records: &[&UnsafeRecord<'_>], version: &str) -> String {
         text += &format!("\n{}: {title}.\n", Vec::from_iter(alike.iter().map(place)).join(", "));
     }
 
-    let conditions = shared_facts(records, |record| record.case.has_source().then(|| how_real(record)));
+    let conditions = shared_facts(records, |record| is_condition_named(record).then(|| how_real(record)));
     let facts = [shared_cause(records), conditions, shared_facts(records, describe_workaround)].concat();
     if !facts.is_empty() {
         text += "\n";
@@ -140,6 +141,11 @@ fn entry(records: &[&UnsafeRecord<'_>], version: &str) -> String {
 
     let commands = String::from_iter(records.iter().map(|record| format!("{}\n", record.case.replay)));
     text + &format!("\n```sh\n{commands}```\n")
+}
+
+/// Returns whether an entry names the source of its condition. The introduction explains the entries that name none.
+fn is_condition_named(record: &UnsafeRecord<'_>) -> bool {
+    record.case.has_source() && !record.needs_only_call()
 }
 
 /// Returns the lines of all records with their common explanation, or each line by itself if there is no explanation.

@@ -1,4 +1,16 @@
 //! Decides whether more messages are lost than before.
+//!
+//! Loss is worse if all of these conditions hold:
+//!
+//! - It exceeds twice the baseline's loss plus 0.2 % of the messages, both in total and in most runs.
+//! - At least five messages were lost.
+//! - The probability of this increase arising by chance is below 0.001.
+//!
+//! Loss passes if it is at most 1.25 times the baseline's loss plus 0.2 %, without the worst tenth of the runs. Anything
+//! between is undecided. So is the loss of a ring or of locks, if the control loses half as much.
+//!
+//! The matrix counts loss twice: with messages of 64 bytes, and with messages that fill a frame of up to 9000 bytes (4096
+//! for RDMA).
 
 use super::change::{FabricChange, TOLERANCE};
 use crate::bench::MessageCount;
