@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 use anyhow::anyhow;
+use fencelab_base::address::split_port;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -30,14 +31,9 @@ pub(crate) fn add_offset(ip: IpAddr, offset: usize) -> Option<IpAddr> {
 
 /// Resolves `HOST:PORT`, or `HOST` with the default port.
 pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, VerbError> {
-    let looked_up = match target.to_socket_addrs() {
-        Ok(found) => Ok(found),
-        Err(_) if target.parse::<IpAddr>().is_ok() || !target.contains(':') => {
-            (target.trim_matches(['[', ']']), default_port).to_socket_addrs()
-        }
-        Err(error) => Err(error),
-    };
-    looked_up
+    let (host, port) = split_port(target).unwrap_or((target, None));
+    (host, port.unwrap_or(default_port))
+        .to_socket_addrs()
         .map_err(|error| {
             anyhow!("cannot find the address of {target}: {error}; write it as HOST or HOST:PORT")
         })

@@ -183,7 +183,7 @@ END
 # device (docs/reference/sandbox.md). So their requests are recorded there, and then sent to Nova. The last list shows the
 # effect of `on`, which fence_compute does not read.
 record_confined() {
-  "$fencelab" emulate "$corpus/$2" --record "$1-emulated.jsonl" --run sh -ec \
+  "$fencelab" emulate "$corpus/$2" --record "$1-emulated.jsonl" -- sh -ec \
     "for action in list off on list; do (cat options; echo action=\$action; echo plug=$4) | $3; done"
   record "$1" http 127.0.0.1:8774 python3 "$here/resend.py" "$1-emulated.jsonl" '{host}:{port}' ./password
 }

@@ -205,7 +205,7 @@ class Lab:
         path = self.results / agent.program.name / "metadata.xml"
         if not path.exists():
             # The libraries of clouds look for credentials, so this needs a sandbox too.
-            command = [str(self.fencelab), "emulate", agent.device, "--run", str(agent.program), "-o", "metadata"]
+            command = [str(self.fencelab), "emulate", agent.device, "--", str(agent.program), "-o", "metadata"]
             printed = subprocess.run(command, capture_output=True, text=True, check=False, timeout=SECONDS_MAX)
             save(path, "".join(printed.stdout.partition("</resource-agent>")[:2]))
         return path.read_text()

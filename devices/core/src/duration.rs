@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::fmt::friendly::SpanParser;
+
 /// The longest duration that is accepted: 366 days. Anything longer is taken for a typing error.
 pub const MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
@@ -22,43 +24,31 @@ pub enum DurationError {
     TooLong(String),
 }
 
-/// Reads `<number><unit>`; units: `ns`, `us`, `ms`, `s`, `m`, `h`. Fractions are allowed (`0.8s`).
+/// Reads `<number><unit>`; units: `ns`, `us`, `ms`, `s`, `m`, `h`. Fractions of up to nine digits are allowed (`0.8s`).
 ///
 /// # Errors
 /// The number or the unit is missing or wrong, or the duration is longer than [`MAX`].
 pub fn parse(text: &str) -> Result<Duration, DurationError> {
     let text = text.trim();
-    let split = text.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(text.len());
-    let (number, unit) = text.split_at(split);
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let no_number = || DurationError::NoNumber(text.to_owned());
-    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') || fraction.len() > 12 {
-        return Err(no_number());
+    // jiff needs a digit before the point.
+    let zero = if text.starts_with('.') { "0" } else { "" };
+    match SpanParser::new().parse_unsigned_duration(format!("{zero}{text}")) {
+        Ok(duration) if duration <= MAX => Ok(duration),
+        Ok(_) => Err(DurationError::TooLong(text.to_owned())),
+        Err(_) => Err(explain(text)),
     }
-    let nanoseconds_per_unit: u128 = match unit.trim() {
-        "ns" => 1,
-        "us" | "µs" => 1_000,
-        "ms" => 1_000_000,
-        "s" => 1_000_000_000,
-        "m" | "min" => 60_000_000_000,
-        "h" => 3_600_000_000_000,
-        "" => return Err(DurationError::NoUnit(text.to_owned())),
-        other => return Err(DurationError::UnknownUnit(other.to_owned())),
-    };
-    let digits =
-        |part: &str| if part.is_empty() { Ok(0) } else { part.parse::<u128>().map_err(|_| no_number()) };
-    let nanoseconds = digits(whole)?.checked_mul(nanoseconds_per_unit).and_then(|whole| {
-        let scale = 10u128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-        let part = digits(fraction).ok()?.checked_mul(nanoseconds_per_unit)?;
-        whole.checked_add(part / scale)
-    });
-    match nanoseconds {
-        Some(nanoseconds) if nanoseconds <= MAX.as_nanos() => {
-            let seconds = u64::try_from(nanoseconds / 1_000_000_000).map_err(|_| no_number())?;
-            let rest = u32::try_from(nanoseconds % 1_000_000_000).map_err(|_| no_number())?;
-            Ok(Duration::new(seconds, rest))
+}
+
+/// Says which part of a text is wrong.
+fn explain(text: &str) -> DurationError {
+    let unit = text.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '.');
+    let has_number = text[..text.len() - unit.len()].parse::<f64>().is_ok();
+    match unit.trim() {
+        "" if has_number => DurationError::NoUnit(text.to_owned()),
+        unit if has_number && SpanParser::new().parse_unsigned_duration(format!("1{unit}")).is_err() => {
+            DurationError::UnknownUnit(unit.to_owned())
         }
-        _ => Err(DurationError::TooLong(text.to_owned())),
+        _ => DurationError::NoNumber(text.to_owned()),
     }
 }
 
@@ -86,6 +76,14 @@ mod tests {
         {
             assert_eq!(parse(text), Ok(Duration::from_millis(ms)), "{text}");
         }
+    }
+
+    #[test]
+    fn reads_small_units_and_other_spellings() {
+        for (text, ns) in [("7ns", 7), ("1.5us", 1500), ("2µs", 2000), (" 3 ms ", 3_000_000), ("0s", 0)] {
+            assert_eq!(parse(text), Ok(Duration::from_nanos(ns)), "{text}");
+        }
+        assert_eq!(parse("1.5min"), Ok(Duration::from_secs(90)));
     }
 
     #[test]

@@ -1,40 +1,17 @@
-//! Gives a draft the answer times of its recordings, and keeps invented times out of it.
+//! Gives a draft the answer times of its recordings.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::replay::Timeline;
-use fencelab_devices::time::{AnswerTimes, has_measured_times};
-use fencelab_devices::{CommandFace, DeviceSpec, PlugDelays, duration, recorded_timeline};
+use fencelab_devices::time::AnswerTimes;
+use fencelab_devices::{CommandFace, PlugDelays, duration};
+use fencelab_player::answer_times::measure;
+pub(crate) use fencelab_player::answer_times::{without_answer_times, without_invented};
 
 use crate::description::amend;
 use crate::device::{LearnedDevice, NamedTranscript};
 use crate::note::{Certainty, LearnNote};
 use crate::values::{in_braces, pairs};
-
-/// Shorter times say more about the recording machine than about the device.
-const SHORTEST: Duration = Duration::from_millis(100);
-
-/// Returns the answer times of the transcripts that have measured ones.
-pub(crate) fn measure(transcripts: &[NamedTranscript]) -> AnswerTimes {
-    let timelines: Vec<Timeline> = (transcripts.iter().map(|named| &named.transcript))
-        // Devices delay the refusal of a wrong login on purpose.
-        .filter(|transcript| has_measured_times(transcript) && !transcript.header.extra.contains_key("trial"))
-        .filter_map(recorded_timeline)
-        .collect();
-
-    let [login, status, command, other] =
-        Timeline::answer_times(&timelines).named().map(|(_, time)| rounded(time));
-    AnswerTimes { login, status, command, other }
-}
-
-fn rounded(time: Duration) -> Duration {
-    if time <= SHORTEST {
-        return Duration::ZERO;
-    }
-    Duration::new(time.as_secs(), time.subsec_millis() / 10 * 10_000_000).min(duration::MAX)
-}
 
 /// Adds the key `answer` to a draft whose device was slow.
 pub(crate) fn add(learned: &mut LearnedDevice, transcripts: &[NamedTranscript]) {
@@ -73,26 +50,6 @@ fn add_times(description: &mut String, key: &str, times: &[(&str, Duration)]) {
     if times.iter().any(|(_, time)| !time.is_zero()) {
         amend(description, &["plant"], key, in_braces(pairs(times.iter().copied())));
     }
-}
-
-/// Returns the transcripts with all invented times set to zero, as in a log that has none.
-pub(crate) fn without_invented(transcripts: &[NamedTranscript]) -> Cow<'_, [NamedTranscript]> {
-    let mut cleaned = Cow::Borrowed(transcripts);
-    for (index, named) in transcripts.iter().enumerate() {
-        if named.transcript.header.has_invented_times() {
-            cleaned.to_mut()[index].transcript.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
-        }
-    }
-    cleaned
-}
-
-/// Returns a device that answers at once, for a comparison that sends each request at its recorded time.
-pub(crate) fn without_answer_times(spec: &Arc<DeviceSpec>) -> Arc<DeviceSpec> {
-    let mut spec = Arc::clone(spec);
-    if spec.plant.answers != AnswerTimes::default() {
-        Arc::make_mut(&mut spec).plant.answers = AnswerTimes::default();
-    }
-    spec
 }
 
 #[cfg(test)]

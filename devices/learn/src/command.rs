@@ -11,17 +11,17 @@ use std::sync::Arc;
 use fencelab_devices::Device;
 use fencelab_devices::protocol::command::recorded::{self, RecordedCall};
 use fencelab_devices::spec::DeviceSpec;
+use fencelab_verify::command::compare_calls;
+use fencelab_verify::{Comparison, DifferenceWeight};
 
 use self::find::{CallFindings, CallStep};
-use crate::audit::{self, AuditedRequest};
+use crate::audit::{self, AuditedRequest, RequestPlayer};
 use crate::call_player::{self, CallPlayer};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::difference::AnswerDifference;
 use crate::error::LearnError;
 use crate::rehearsal::{self, AgentPart, PlayedPart, RequestRole};
 use crate::story::{EvidenceLine, acts};
-use crate::verify::command::compare_calls;
-use crate::verify::{Comparison, DifferenceWeight};
 
 fn place(named: &NamedTranscript, call: &RecordedCall) -> EvidenceLine {
     EvidenceLine { file: named.name.as_str().into(), line: call.line }
@@ -97,6 +97,18 @@ pub(super) fn check(
     }
     proof.excluded = remarks.notes;
     Ok(proof)
+}
+
+impl RequestPlayer for CallPlayer {
+    type Request = RecordedCall;
+
+    fn device(&mut self) -> &mut Device {
+        &mut self.device
+    }
+
+    fn play(&mut self, recorded: &RecordedCall) {
+        self.ask(recorded);
+    }
 }
 
 /// Adds a difference for each call that switches more than its mark allows.

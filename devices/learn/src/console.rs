@@ -8,7 +8,6 @@ mod grid;
 mod model;
 mod orders;
 mod other_plugs;
-pub(crate) mod player;
 mod plug_texts;
 mod proof;
 mod read;
@@ -17,13 +16,14 @@ mod rehearsal;
 mod repeated_lists;
 mod roster;
 mod serial;
-pub(crate) mod sessions;
 mod steps;
 mod tables;
 mod template;
 mod timing;
 mod unconfirmed;
 mod write;
+
+pub(crate) use fencelab_player::console::{player, sessions};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

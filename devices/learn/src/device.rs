@@ -4,21 +4,11 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use fencelab_transcript::Transcript;
+pub use fencelab_player::{EvidenceCheck, NamedTranscript};
 
-use super::difference::AnswerDifference;
 use super::note::LearnNote;
 use super::story::{self, AgentAction};
 use fencelab_devices::spec::DeviceSpec;
-
-/// A transcript and the file name by which notes and the description call it.
-#[derive(Clone, Debug)]
-pub struct NamedTranscript {
-    /// A file name without folder, such as `off.jsonl`.
-    pub name: String,
-    /// Its content.
-    pub transcript: Transcript,
-}
 
 /// Returns the marked actions of a recording.
 pub(crate) fn acts_of(named: &NamedTranscript) -> Vec<AgentAction> {
@@ -69,30 +59,6 @@ pub struct LearnedDevice {
 
 /// The name of the file with the recorded objects.
 pub const RECORDED: &str = "recorded.snmprec";
-
-/// The result of sending every recorded request to a device in virtual time, and comparing the answers.
-#[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct EvidenceCheck {
-    /// The number of requests that were sent.
-    pub asked: usize,
-    /// The number of requests that were answered as recorded.
-    pub agreed: usize,
-    /// The requests that were answered differently.
-    pub differences: Vec<AnswerDifference>,
-    /// Sentences that say what was not compared, and why.
-    pub excluded: Vec<String>,
-    /// Sentences that say for which plugs the part of the recorded agent was played with success.
-    pub played: Vec<String>,
-}
-
-impl EvidenceCheck {
-    /// Returns whether every recorded order is accepted and every recorded power is shown. Other differences
-    /// are only remarks.
-    #[must_use]
-    pub fn serves(&self) -> bool {
-        !self.differences.iter().any(|difference| difference.power)
-    }
-}
 
 impl LearnedDevice {
     /// Writes the device's folder: the description, the recorded objects, and the transcripts as its evidence.

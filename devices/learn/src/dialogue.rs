@@ -8,7 +8,8 @@ pub(crate) mod causes;
 pub(crate) mod listing;
 pub(crate) mod marks;
 pub(crate) mod signs;
-pub(crate) mod words;
+
+pub(crate) use fencelab_player::words;
 
 use crate::story::{AgentAction, EvidenceLine};
 use fencelab_devices::Power;

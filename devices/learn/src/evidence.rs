@@ -9,12 +9,12 @@ use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::DeviceFolder;
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::ActionKind;
+use fencelab_verify::{Comparison, DifferenceWeight, WeightedDifference, verify_evidence};
 
 use crate::device::{LearnedDevice, NamedTranscript, evidence_name};
 use crate::difference::AnswerDifference;
 use crate::error::LearnError;
 use crate::story::EvidenceLine;
-use crate::verify::{Comparison, DifferenceWeight, WeightedDifference, verify_evidence};
 
 /// The comparison of a device with one transcript of its evidence.
 #[derive(Debug)]

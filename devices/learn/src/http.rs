@@ -6,7 +6,6 @@
 mod answer;
 mod audit;
 mod document;
-pub(crate) mod exchange;
 mod further_states;
 mod login;
 mod masks;
@@ -20,10 +19,11 @@ mod refusals;
 mod response;
 mod rows;
 mod rule;
-pub(crate) mod tree;
 mod unconfirmed;
 mod write;
 mod xml_pattern;
+
+pub(crate) use fencelab_player::http::{exchange, tree};
 
 use std::sync::Arc;
 
@@ -31,7 +31,6 @@ pub(crate) use self::answer::for_plug;
 pub(crate) use self::audit::audit;
 use self::login::LearntLogin;
 use self::model::HttpModel;
-pub(crate) use self::page::without_handlers;
 use self::proof::ProofHints;
 use self::refusals::{Refusals, Trial};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
@@ -39,6 +38,7 @@ use crate::error::LearnError;
 use crate::http::exchange::{HttpRecording, ParsedExchange};
 use crate::story::{AgentAction, acts};
 use fencelab_devices::spec::DeviceSpec;
+use fencelab_player::http::is_page_part;
 
 /// An HTTP recording with its marked actions.
 struct MarkedRecording {
@@ -49,24 +49,6 @@ struct MarkedRecording {
     /// The number of exchanges that were left out with a wrong login or a missing plug.
     refused: usize,
     trial: Option<Trial>,
-}
-
-/// The size from which a script is taken for a program, and not for data.
-const PROGRAM_BYTES: usize = 16 * 1024;
-const NOT_MODIFIED: u16 = 304;
-/// The statuses of a final answer, as opposed to an interim one such as `101 Switching Protocols`.
-const FINAL_STATUSES: std::ops::Range<u16> = 200..600;
-
-/// Returns whether an exchange is one of a browser that tells nothing about the device: an image, a style or a program, an answer
-/// that refers to the browser's cache, or the start of another protocol.
-pub(crate) fn is_page_part(exchange: &ParsedExchange) -> bool {
-    let answer = &exchange.response;
-    let kind = answer.headers.get("content-type").unwrap_or_default().to_ascii_lowercase();
-    let is_static = ["image/", "font", "text/css"].iter().any(|part| kind.contains(part))
-        || kind.contains("script") && answer.body.len() >= PROGRAM_BYTES;
-    (exchange.request.method == "GET" && is_static)
-        || answer.status == NOT_MODIFIED
-        || !FINAL_STATUSES.contains(&answer.status)
 }
 
 impl MarkedRecording {

@@ -5,20 +5,19 @@
 
 mod access;
 mod audit;
-mod power;
-mod proof;
-mod read;
+mod delays;
 mod rules;
 mod write;
 
 pub(crate) use power::first_reading;
-pub(crate) use proof::{ask_once, send_writes};
+pub(crate) use proof::send_writes;
 
 use std::sync::Arc;
 
 use self::access::BmcAccess;
 pub(crate) use self::audit::audit;
 use self::power::PowerHistory;
+use self::read::IpmiEvidence;
 use self::write::{BmcModel, OrderDelays};
 use crate::description::Description;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
@@ -28,13 +27,14 @@ use crate::{timing, trial};
 use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::recorded::RecordedAnswers;
 use fencelab_devices::spec::DeviceSpec;
+use fencelab_player::ipmi::{power, proof, read};
 
 /// Learns a device from IPMI transcripts.
 pub(crate) fn learn(
     transcripts: &[NamedTranscript],
     options: &LearnOptions,
 ) -> Result<LearnedDevice, LearnError> {
-    let recordings = read::read(&trial::without_trials(transcripts))?;
+    let recordings = read_all(&trial::without_trials(transcripts))?;
     let mut notes = Vec::new();
     let access = BmcAccess::from_recordings(&recordings, &mut notes);
     let history = PowerHistory::from_recordings(&recordings);
@@ -59,9 +59,22 @@ pub(crate) fn check(
     if spec.endpoint::<IpmiFace>().is_none() {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "ipmi".to_owned() });
     }
-    let recordings = read::read(&trial::without_trials(transcripts))?;
+    let recordings = read_all(&trial::without_trials(transcripts))?;
     let history = PowerHistory::from_recordings(&recordings);
     Ok(proof::prove(spec, &recordings, &history))
+}
+
+/// Reads all transcripts.
+fn read_all(transcripts: &[NamedTranscript]) -> Result<Vec<IpmiEvidence>, LearnError> {
+    let recordings: Vec<IpmiEvidence> = transcripts
+        .iter()
+        .map(|named| IpmiEvidence::from_transcript(&named.name, &named.transcript))
+        .collect();
+    if recordings.iter().all(|recording| recording.script.sessions.is_empty()) {
+        let file = transcripts.first().map(|named| named.name.clone()).unwrap_or_default();
+        return Err(LearnError::NoCommands { file });
+    }
+    Ok(recordings)
 }
 
 /// Adds notes on what was learnt about power, and on what is missing.

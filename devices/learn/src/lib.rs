@@ -7,21 +7,19 @@
 //!
 //! Such a draft is a template, which generalises to other plugs. A [`ReplayDraft`] is the draft that does not.
 //!
-//! The core (`story`, `knowledge`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
-//! protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
+//! The core (`knowledge`, `follow`, and the player's `story`) knows exchanges of fields and marked actions, but no
+//! protocol. Each protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
 
 mod agent_reports;
 mod amendments;
 mod answer_times;
 mod audit;
 mod call;
-mod call_player;
 mod command;
 mod console;
 mod description;
 mod device;
 mod dialogue;
-mod difference;
 mod error;
 mod escape;
 mod evidence;
@@ -41,11 +39,10 @@ mod replay_draft;
 mod ribcl;
 pub mod sandbox;
 mod snmp;
-mod story;
 mod timing;
-mod trial;
 mod values;
-pub mod verify;
+
+use fencelab_player::{call_player, difference, story, trial};
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -12,12 +12,12 @@ use fencelab_devices::{
 };
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 use fencelab_transcript::{Side, Transcript};
+use fencelab_verify::ribcl::{IloClient, IloRecording};
 use fencelab_wire::snmp::PduKind;
 
 use crate::device::NamedTranscript;
 use crate::http::exchange::{HttpRecording, HttpReplayClient};
 use crate::snmp::player::{CommunityLogin, SnmpPlayer};
-use crate::verify::ribcl::{IloClient, IloRecording};
 use crate::{ipmi, redfish, ribcl, snmp};
 
 /// The time between two requests, in which any device has carried out the first.
@@ -185,7 +185,7 @@ fn play_redfish(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Device {
 fn play_ribcl(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Option<Device> {
     let recording = IloRecording::read(transcript);
     let client =
-        IloClient { spec, index: crate::verify::ribcl::endpoint(spec)?, is_http: recording.is_http()? };
+        IloClient { spec, index: fencelab_verify::ribcl::endpoint(spec)?, is_http: recording.is_http()? };
     let first_line = recording.orders.first()?.line;
     let first_reading = recording.readings().iter().rfind(|it| it.line < first_line).map(|it| it.power);
 

@@ -2,9 +2,8 @@
 //!
 //! The specification says which requests switch and which report, so marks are not needed here.
 
-mod exchange;
-mod proof;
 mod refusals;
+mod rehearsal;
 mod resources;
 #[cfg(test)]
 mod tests;
@@ -27,6 +26,7 @@ use fencelab_devices::RedfishFace;
 use fencelab_devices::RedfishResources;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Power, PowerCommand};
+use fencelab_player::redfish::proof;
 use refusals::OrderKind;
 use resources::DraftResources;
 
@@ -154,7 +154,7 @@ pub(crate) fn learn(
     let description = Description { transcripts, device, plant, face: ("redfish", face) };
     let spec = spec(&description, &resources)?;
     let mut proof = proof::prove(&spec, &recordings);
-    proof::rehearse(&spec, transcripts, &recordings, &mut proof);
+    rehearsal::rehearse(&spec, transcripts, &recordings, &mut proof);
     notes.sort_by_key(|note| note.certainty);
     let recorded = Some((RedfishResources::FILE, resources.file()));
     Ok(LearnedDevice { toml: description.text(), recorded, notes, proof, spec })

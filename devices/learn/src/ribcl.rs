@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power, PowerCommand};
 use fencelab_transcript::Transcript;
+use fencelab_verify::DifferenceWeight;
+use fencelab_verify::ribcl::{FIRMWARE, IloClient, IloRecording, STATUS, compare, endpoint, find};
 
 use crate::description::{self, Description};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
@@ -20,8 +22,6 @@ use crate::story::{EvidenceLine, FIRST_EVENT_LINE};
 use crate::timing;
 use crate::trial::Trial;
 use crate::values::{dotted, in_braces, pairs, table};
-use crate::verify::DifferenceWeight;
-use crate::verify::ribcl::{FIRMWARE, IloClient, IloRecording, STATUS, compare, endpoint, find};
 
 const HTTPS: &str = "https";
 
@@ -110,7 +110,7 @@ pub(crate) fn check(
 ) -> Result<EvidenceCheck, LearnError> {
     let mut proof = EvidenceCheck::default();
     for named in transcripts.iter().filter(|named| Trial::of(named).is_none()) {
-        let Some(comparison) = compare(spec, named)? else { continue };
+        let Some(comparison) = compare(spec, named) else { continue };
         proof.agreed += comparison.switching + comparison.identity + comparison.others;
         proof.excluded.extend(comparison.notes);
         proof.differences.extend(comparison.differences.into_iter().map(|difference| AnswerDifference {

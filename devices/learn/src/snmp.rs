@@ -9,7 +9,6 @@ mod index;
 mod mirror;
 mod model;
 mod parts;
-pub(crate) mod player;
 mod plugs;
 mod proof;
 pub(crate) mod read;
@@ -17,6 +16,8 @@ mod status;
 mod table;
 mod timing;
 pub(crate) mod write;
+
+pub(crate) use fencelab_player::snmp::player;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 
+use fencelab_base::address::split_port;
 use hyper::http::uri::Authority;
 
 /// The value of `--control`: `[ADDR:]PORT`.
@@ -28,7 +29,7 @@ impl FromStr for ControlAddress {
             return Ok(Self { socket, name: None });
         }
         let wrong = || String::from("write a port, such as 8080, or ADDR:PORT");
-        let (name, _) = text.rsplit_once(':').ok_or_else(wrong)?;
+        let (name, _) = split_port(text).filter(|(_, port)| port.is_some()).ok_or_else(wrong)?;
         let found = text
             .to_socket_addrs()
             .map_err(|error| format!("{}; the name has no address: {error}", wrong()))?;

@@ -39,7 +39,7 @@ fn cluster_name(report: &DrillReport) -> String {
 /// Returns how the result differs from the baseline.
 fn comparison(report: &DrillReport) -> Option<String> {
     match report.regressions.as_deref()? {
-        [] if report.verdict == DrillVerdict::NotDrilled => None,
+        [] if matches!(report.verdict, DrillVerdict::Undecided | DrillVerdict::NotDrilled) => None,
         [] => Some("No worse than the baseline.".to_owned()),
         regressions => Some(format!("WORSE than the baseline. {}", regressions.join(" "))),
     }
@@ -98,7 +98,7 @@ pub(crate) fn html(report: &DrillReport) -> String {
     let look = match report.verdict {
         DrillVerdict::Survives => "good",
         DrillVerdict::Fails => "bad",
-        DrillVerdict::NotDrilled => "odd",
+        DrillVerdict::Undecided | DrillVerdict::NotDrilled => "odd",
     };
     let title = format!("Drill of {}", report.cluster.as_deref().unwrap_or("a cluster"));
     let mut scenarios = Vec::from_iter(&report.scenarios);
@@ -163,7 +163,7 @@ fn junit(report: &DrillReport) -> TestSuite {
         suite.add_test_case(junit_file::case("drill", name, status, text));
     };
 
-    if report.verdict == DrillVerdict::NotDrilled {
+    if matches!(report.verdict, DrillVerdict::Undecided | DrillVerdict::NotDrilled) {
         add_case("the drill is complete", junit_file::error(), &report.answer.what);
     }
     if let Some(text) = comparison(report) {

@@ -66,12 +66,10 @@ impl ReportKind {
     pub(crate) const fn format(self) -> &'static str {
         match self {
             Self::Test => "1.18",
+            Self::Drill | Self::Replay | Self::Ocf => "2.0",
             Self::Compare => "1.4",
             Self::BenchAgent => "1.3",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,
-            Self::Drill => "1.4",
-            Self::Replay => "1.3",
-            Self::Ocf => "1.2",
             Self::Check | Self::Verify => "1.1",
             Self::Quorum => "1.0",
         }
@@ -93,12 +91,13 @@ impl ReportKind {
         }
     }
 
-    /// Refuses a version that this program would misread. `name` is the name of the file.
+    /// Refuses a version that this program would misread. It reads all earlier ones. `name` is the name of the file.
     pub(crate) fn check_format(self, format: &str, name: &str) -> anyhow::Result<()> {
-        let major = self.format().split('.').next().unwrap_or_default();
+        let major = |format: &str| format.split('.').next()?.parse::<u32>().ok();
+        let newest = major(self.format()).unwrap_or_default();
         anyhow::ensure!(
-            format.split('.').next() == Some(major),
-            "{name} is a report of format {format}, and this fencelab reads {major}.x; use the fencelab that wrote it"
+            major(format).is_some_and(|major| (1..=newest).contains(&major)),
+            "{name} is a report of format {format}, and this fencelab reads up to {newest}.x; use the fencelab that wrote it"
         );
         Ok(())
     }
@@ -264,7 +263,7 @@ mod tests {
         let compact = text.replace([' ', '\n'], "");
         assert_eq!(
             compact,
-            r#"{"kind":"ocf","format":"1.2","exit":8,"answer":"No.","seed":1,"result":"undecided"}"#
+            r#"{"kind":"ocf","format":"2.0","exit":8,"answer":"No.","seed":1,"result":"undecided"}"#
         );
         assert_eq!(
             recognise(text.as_bytes(), "r.json").unwrap(),
@@ -281,11 +280,11 @@ mod tests {
 
     #[test]
     fn a_report_of_a_later_version_is_refused_by_name() {
-        let other_format = head(&json!({"kind": "drill", "format": "2.0"})).unwrap_err();
+        let other_format = head(&json!({"kind": "drill", "format": "3.0"})).unwrap_err();
         let other_kind =
             head(&json!({"kind": "moon", "format": "1.0", "exit": 0, "ocf_report": "1.0"})).unwrap_err();
 
-        assert!(other_format.to_string().contains("format 2.0, and this fencelab reads 1.x"));
+        assert!(other_format.to_string().contains("format 3.0, and this fencelab reads up to 2.x"));
         assert!(other_kind.to_string().contains("of the kind \"moon\""));
     }
 }

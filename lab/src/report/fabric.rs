@@ -46,7 +46,7 @@ pub(crate) fn json(
     /// The JSON form of a report, with the verdicts added.
     #[derive(Serialize)]
     struct WithVerdicts<'a> {
-        answer: AnswerMembers,
+        answer: FabricAnswer,
         comparison: Option<&'a BaselineComparison>,
         #[serde(flatten)]
         report: &'a FabricReport,
@@ -55,17 +55,8 @@ pub(crate) fn json(
         unsettled: Vec<String>,
     }
 
-    /// `what` repeats the headline under the name that it has in the reports of other verbs.
-    #[derive(Serialize)]
-    struct AnswerMembers {
-        what: String,
-        #[serde(flatten)]
-        answer: FabricAnswer,
-    }
-
-    let answer = FabricAnswer::new(report, comparison);
     let body = WithVerdicts {
-        answer: AnswerMembers { what: answer.headline.clone(), answer },
+        answer: FabricAnswer::new(report, comparison),
         comparison,
         report,
         verdicts: FabricVerdict::all(report),

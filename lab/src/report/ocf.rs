@@ -19,9 +19,6 @@ const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 /// The result of `fencelab ocf`, and the body of its JSON report.
 #[derive(Deserialize, Serialize)]
 pub(crate) struct OcfResult {
-    /// A copy of the format, by which the first reports are recognised.
-    #[serde(default)]
-    ocf_report: String,
     #[serde(default)]
     seed: u64,
     agents: Vec<AgentReport>,
@@ -29,7 +26,7 @@ pub(crate) struct OcfResult {
 
 impl OcfResult {
     pub(crate) fn new(seed: u64, agents: Vec<AgentReport>) -> Self {
-        Self { ocf_report: ReportKind::Ocf.format().to_owned(), seed, agents }
+        Self { seed, agents }
     }
 }
 

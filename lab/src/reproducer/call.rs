@@ -155,9 +155,10 @@ pub(super) fn prepare(
 
     // The recorded command is `[env NAME=VALUE...] AGENT [--OPTION...]`.
     let mut words = finding.call.command.iter().peekable();
-    // An agent that finds its tools on the path is shown inside `fencelab emulate DEVICE --run`.
+    // An agent that finds its tools on the path is shown inside `fencelab emulate DEVICE --`. Older
+    // reports have `--run` there.
     if finding.call.command.iter().take(2).eq(["fencelab", "emulate"]) {
-        words.find(|word| *word == "--run");
+        words.find(|word| *word == "--" || *word == "--run");
     }
     if words.next_if(|word| *word == "env").is_some() {
         while let Some(word) = words.next_if(|word| word.contains('=')) {

@@ -19,7 +19,7 @@ use fencelab_devices::fault::{Fault, FaultError, FaultKind};
 use fencelab_devices::spec::DeviceLabels;
 use fencelab_devices::time::Pace;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, SiteVariation};
-use fencelab_exec::testability::refuse_confined;
+use fencelab_exec::testability::{named_programs, refuse_confined, sandbox_of_program};
 use fencelab_hardware::machine::Machine;
 use fencelab_serve::{BoundEndpoint, DeviceHandle};
 
@@ -120,34 +120,21 @@ pub(crate) struct EmulateArgs {
     /// The seed for the random values that a device generates, such as session numbers.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Run this command in a sandbox that contains only the device, and exit when the command exits
-    /// (docs/reference/sandbox.md). This is the only safe way to run cloud agents.
-    ///
-    /// fencelab replaces {host}, {port}, {user} and the other placeholders of [sandbox] in the command's arguments.
-    /// The command starts in an empty home folder, where the file `options` contains the device's options. All
-    /// arguments after --run belong to the command.
-    #[allow(rustdoc::broken_intra_doc_links, reason = "the help names a table of device.toml")]
-    #[arg(
-        long = "run",
-        num_args = 1..,
-        allow_hyphen_values = true,
-        value_name = "COMMAND",
-        conflicts_with_all = ["count", "listen", "expose", "port", "own_address", "share_port", "power", "nodes", "control"]
-    )]
-    command: Vec<String>,
     /// The command to run against the device. fencelab replaces {host}, {port}, {user} and {password} in the
     /// command's arguments. Use a placeholder such as {ssh-port} for an additional protocol, and {path} for a
     /// serial line. fencelab exits with 1 if the command fails.
     ///
     /// If you use neither {port} nor --port, the command runs in a private network, where the device listens on its
-    /// standard ports on 127.0.0.1.
+    /// standard ports on 127.0.0.1. A cloud agent, and any command on a device that describes a sandbox, runs in
+    /// that sandbox (docs/reference/sandbox.md). It starts in an empty home folder, where the file `options`
+    /// contains the device's options.
     #[arg(last = true, value_name = "COMMAND")]
     client: Vec<String>,
 }
 
 impl EmulateArgs {
     fn has_command(&self) -> bool {
-        !self.command.is_empty() || !self.client.is_empty()
+        !self.client.is_empty()
     }
 
     /// Returns whether an option places the device on this machine, where a sandbox could not reach it.
@@ -212,7 +199,7 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     if let Some(spec) = specs.iter().find(|spec| spec.sandbox.is_some() && std::io::stderr().is_terminal()) {
         eprintln!(
-            "warning: the agents of {0} may connect to other addresses; run them with `fencelab emulate {0} --run COMMAND`",
+            "warning: the agents of {0} may connect to other addresses; run them with `fencelab emulate {0} -- COMMAND`",
             spec.id
         );
     }
@@ -248,20 +235,29 @@ fn run_command(
             "a command can run against only one device; name one DEVICE",
         ));
     };
-    if !args.command.is_empty() {
-        return sandboxed::run(args, &args.command, spec, ExitKind::Success);
-    }
-    if spec.sandbox.is_none() && refuse_confined(&args.client).is_ok() {
+    let can_be_sandboxed = !args.leaves_sandbox() && machines.is_empty();
+    let is_confined = spec.sandbox.is_some() || refuse_confined(&args.client).is_err();
+    if !(is_confined || can_be_sandboxed && ignores_given_port(&args.client)) {
         return runtime()?.block_on(serve(args, specs, machines));
     }
-    if args.leaves_sandbox() || !machines.is_empty() {
+    if !can_be_sandboxed {
         let words = format!(
             "this command runs against {} only in a sandbox; leave out --port, --listen, --control and machines",
             spec.id
         );
         return Err(VerbError::new(ExitKind::Usage, words));
     }
-    sandboxed::run(args, &args.client, spec, ExitKind::Findings)
+    sandboxed::run(args, spec)
+}
+
+/// Returns whether a command passes the device's port to an agent that uses the standard port anyway. Outside a sandbox,
+/// the agent would reach a service of this machine.
+fn ignores_given_port(words: &[String]) -> bool {
+    words.iter().any(|word| word.contains("port}"))
+        && named_programs(words)
+            .iter()
+            .filter_map(|path| sandbox_of_program(path))
+            .any(|it| it.has_fixed_port)
 }
 
 /// Refuses a fault `state` that none of the devices can have, because it would silently do nothing.
@@ -359,7 +355,7 @@ async fn serve(
         };
         sockets.served.iter().for_each(BoundEndpoint::catch_up);
         device.shared.with(ending::print_plugs);
-        status.and_then(|status| ending::exit(status, ExitKind::Findings))
+        status.and_then(ending::exit)
     } else {
         output::to_stdout(announcement.as_bytes())?;
         if std::io::stderr().is_terminal() {

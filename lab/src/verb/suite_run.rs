@@ -261,9 +261,6 @@ impl RunWatcher for ProgressWatcher<'_> {
 
 /// Returns the command line as it was typed, without the secrets in it.
 pub(crate) fn command_line() -> String {
-    let words = arguments::masked().map(|word| {
-        let plain = !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./:=@,+".contains(c));
-        if plain { word } else { format!("'{}'", word.replace('\'', r"'\''")) }
-    });
+    let words = arguments::masked().map(|word| shell_quote(&word));
     format!("fencelab {}", words.collect::<Vec<_>>().join(" "))
 }

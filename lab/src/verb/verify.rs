@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
 use fencelab_devices::{DeviceSummary, ParsedDescription};
-use fencelab_learn::verify::{self, VariantChoice, Verification};
+use fencelab_verify::{VariantChoice, Verification};
 
 use self::result::VerifyResult;
 use crate::corpus::CorpusArgs;
@@ -133,7 +133,8 @@ fn compare(
 ) -> Result<DeviceFit, VerbError> {
     let description = ParsedDescription::read(folder).or_exit(ExitKind::Input)?;
     let variants = variant.map_or(VariantChoice::Best, VariantChoice::Named);
-    let verification = verify::verify(&description, &loaded.recording, variants).or_exit(ExitKind::Input)?;
+    let verification =
+        fencelab_verify::verify(&description, &loaded.recording, variants).or_exit(ExitKind::Input)?;
     Ok(DeviceFit { device: folder.id.clone(), verification })
 }
 

@@ -60,7 +60,7 @@ fn a_firewall_is_named_and_roce_does_not_give_the_answer() {
     assert_has(&text, &format!("a firewall seems to block IPoIB on {FIRST_IPOIB}, because RC gets through"));
     assert!(!text.contains("no matching active port"), "{text}");
     assert_eq!(
-        report["answer"]["headline"],
+        report["answer"]["what"],
         "It is unknown what RDMA gains on InfiniBand (mlx5_0, port 1): a firewall seems to block its IPoIB."
     );
 }
@@ -80,7 +80,7 @@ fn a_dead_infiniband_link_is_the_answer_and_does_not_pass_a_baseline() {
     let (report, _) = hosts.measure(&options, 0);
     let compared = hosts.run("\"$0\" bench fabric --report report.json --baseline good.json");
 
-    assert_has(report["answer"]["headline"].as_str().unwrap(), "InfiniBand does not connect all hosts");
+    assert_has(report["answer"]["what"].as_str().unwrap(), "InfiniBand does not connect all hosts");
     assert_has(&compared.stdout, "RC (mlx5_0), events: its network no longer connects the hosts");
     assert_eq!(compared.code, Some(1));
 }
@@ -208,7 +208,7 @@ fn the_gain_is_unknown_if_ip_gets_through_only_by_another_wire() {
     let (report, _) = with_detour("ib0").measure(&format!("{SHORT} --transport rc,ipoib"), 8);
 
     assert_has(
-        report["answer"]["headline"].as_str().unwrap(),
+        report["answer"]["what"].as_str().unwrap(),
         "IP could not be bound to the interface of the RDMA port",
     );
 }

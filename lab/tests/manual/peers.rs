@@ -1,4 +1,4 @@
-//! The pages of the manual that use foreign programs or fixed ports work as printed. `program.rs` has the others.
+//! The pages of the manual that use foreign programs or fixed ports work as printed. `tour.rs` has the others.
 
 mod page;
 mod shell;

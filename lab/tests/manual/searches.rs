@@ -1,4 +1,4 @@
-//! The pages of the manual whose commands are searches or rehearsals. They are followed as in `program.rs`.
+//! The pages of the manual whose commands are searches or rehearsals. They are followed as in `tour.rs`.
 
 pub(crate) mod page;
 pub(crate) mod shell;

@@ -218,7 +218,7 @@ fn an_agent_that_starts_ssh_in_its_own_way_does_not_get_the_settings_of_the_user
 fn a_replay_hides_the_ssh_settings_and_the_ssh_agent_of_the_user() {
     let account = Account::with_ssh_settings();
     account.succeed(
-        "fencelab emulate hpe/ilo-smash --record run.jsonl --run ~/agent/fence_clp \
+        "fencelab emulate hpe/ilo-smash --record run.jsonl -- ~/agent/fence_clp \
                      -a {host} -u {port} -l lab -p fencelab -o status --login-timeout 600",
     );
 
@@ -270,7 +270,7 @@ fn a_sandbox_trusts_only_the_lab_in_the_layouts_of_other_distributions() {
 
         let output = account.run(&format!(
             "mkdir -p etc var/lib; cp passwd etc; mount --bind var/lib /var/lib; mount --bind etc /etc
-             fencelab emulate ibm/vpc --run sh -ec 'cd /run/fencelab; cmp authority.pem /{bundle}
+             fencelab emulate ibm/vpc -- sh -ec 'cd /run/fencelab; cmp authority.pem /{bundle}
                  test ! -e /{folder}/other.pem; openssl verify -no-CAfile -CApath /{folder} authority.pem'"
         ));
 

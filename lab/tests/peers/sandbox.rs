@@ -180,7 +180,7 @@ fn a_confined_agent_is_refused_where_it_can_have_no_sandbox() {
 /// Returns the command that runs a script in the sandbox of a device.
 fn inside(device: impl AsRef<Path>, script: &str) -> Command {
     let mut command = fencelab();
-    command.arg("emulate").arg(device.as_ref()).args(["--run", "sh", "-ec", script]);
+    command.arg("emulate").arg(device.as_ref()).args(["--", "sh", "-ec", script]);
     command
 }
 
@@ -235,7 +235,7 @@ fn a_block_device_cannot_be_opened() {
 #[test]
 fn no_process_outlives_the_program() {
     for signal in [Signal::SIGINT, Signal::SIGKILL] {
-        let mut command = inside("generic/redfish", "setsid sleep 9000 & echo {pid} $$ $!; wait");
+        let mut command = inside("aws/ec2", "setsid sleep 9000 & echo {pid} $$ $!; wait");
         let mut program = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(program.stdout.take().unwrap()).read_line(&mut line).unwrap();
@@ -313,7 +313,7 @@ fn outside_a_sandbox_a_missing_library_counts_only_if_the_agent_fails() {
 #[test]
 fn the_options_of_a_command_have_the_account() {
     let output =
-        run(fencelab().args(["emulate", "azure/resource-manager", "--run", "cut", "-d=", "-f1", "options"]));
+        run(fencelab().args(["emulate", "azure/resource-manager", "--", "cut", "-d=", "-f1", "options"]));
     assert!(
         output.text().contains("password\n") && output.text().contains("username\n"),
         "{}",
@@ -349,4 +349,17 @@ fn a_finding_names_the_request_that_the_description_lacks() {
         "{}",
         output.text()
     );
+}
+
+#[test]
+fn an_agent_that_ignores_the_given_port_gets_the_usual_one() {
+    let machine = UserMachine::new("fence_fixed");
+    let script =
+        "#!/usr/bin/python3\nimport sys\noptions = {}\noptions[\"--ipport\"] = 22\nprint(sys.argv[1])\n";
+    fs::write(&machine.agent, script).unwrap();
+
+    let output = run(fencelab().args(["emulate", "eaton/epdu-cli", "--"]).arg(&machine.agent).arg("{port}"));
+
+    // The first endpoint of this device is telnet.
+    assert_eq!((output.code, output.stdout.as_str()), (Some(0), "23\n"), "{}", output.stderr);
 }

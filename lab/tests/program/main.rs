@@ -1,26 +1,16 @@
-//! The real program, with no other programs than ours, sh, bash, coreutils and util-linux. No sleeps: each test waits for what
+//! The thorough tests of the real program, with no other programs than ours, sh, bash, coreutils and util-linux. No sleeps: each test waits for what
 //! it needs.
 
 mod agent_files;
 mod alone;
 mod answers;
 mod baseline;
-mod bench;
-mod busy_machine;
-mod captures;
 mod causes;
 mod check;
-mod ci;
 mod clock;
-mod command_line;
-mod compare;
 mod consoles;
 mod contribute;
-mod demo;
-mod emulate;
-mod fabric_loads;
 mod fabric_reports;
-mod fabrics;
 mod fixture;
 mod hardware;
 mod hunt;
@@ -29,8 +19,6 @@ mod known_bugs;
 mod learn;
 mod leftovers;
 mod lines;
-#[path = "../manual/program.rs"]
-mod manual;
 mod marks;
 mod new;
 mod observations;
@@ -39,7 +27,6 @@ mod packed;
 mod process;
 mod programs;
 mod pull_request;
-mod record;
 mod recorded_call;
 mod redfish;
 mod regression;
@@ -55,7 +42,6 @@ mod show;
 mod slow_devices;
 mod snmp;
 mod speed;
-mod stack;
 mod static_tools;
 mod stored_calls;
 #[path = "../support/mod.rs"]

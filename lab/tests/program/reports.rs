@@ -27,6 +27,10 @@ fn assert_describes_itself(fixture: &Fixture, kind: &str, exit: Exit) {
 
     // Earlier builds wrote no kind, and PowerShell saves UTF-16.
     report.remove("kind");
+    if kind == "replay" {
+        // Those builds had the version under this name.
+        report.insert("replay".to_owned(), json!("1.0"));
+    }
     let text = format!("\u{feff}{}", Value::Object(report));
     fixture.write("old.json", Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)));
     fixture.run("show old.json").assert_success();

@@ -181,8 +181,15 @@ fn an_agent_that_leaves_the_virtual_clock_is_undecided() {
 }
 
 #[test]
-fn by_default_the_file_has_15_real_runs_with_processor_time() {
+fn the_default_clock_is_virtual() {
     let run = Fixture::with_sample_agent(&[]).run_with_report(STATUS);
+
+    assert_eq!(run.assert_success().report()["rows"][0]["clock"], "virtual");
+}
+
+#[test]
+fn rounds_are_real_runs_with_processor_time() {
+    let run = Fixture::with_sample_agent(&[]).run_with_report(&format!("{STATUS} --rounds 15"));
 
     let row = &run.assert_success().report()["rows"][0];
     assert!(row["clock"] == "real" && row["runs"][14]["processor"].is_f64(), "{row}");

@@ -3,10 +3,27 @@
 use std::net::IpAddr;
 
 use fencelab_link::LinkTarget;
+use iri_string::format::ToDedicatedString;
+use iri_string::types::{UriAbsoluteString, UriReferenceString};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::target::split_port;
 
 const HTTPS_PORT: u16 = 443;
+
+/// The characters that a request line cannot carry, besides those that are not ASCII.
+const NOT_IN_REQUEST: &AsciiSet = &CONTROLS.add(b' ');
+/// The characters that no part of a URI may have.
+const NOT_IN_URI: &AsciiSet = &NOT_IN_REQUEST
+    .add(b'"')
+    .add(b'<')
+    .add(b'>')
+    .add(b'\\')
+    .add(b'^')
+    .add(b'`')
+    .add(b'{')
+    .add(b'|')
+    .add(b'}');
 
 /// The destination of a reference. Each variant has the path with its query.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -19,34 +36,33 @@ pub(crate) enum LinkDestination {
 
 /// Resolves a reference that `origin` has sent in its answer for the path `base`.
 pub(crate) fn resolve(origin: &LinkTarget, base: &str, reference: &str) -> LinkDestination {
-    // Split the reference into scheme, authority, path and query.
     let reference = reference.trim().split('#').next().unwrap_or_default();
-    let (scheme, rest) = match reference.split_once(':') {
-        Some((scheme, rest)) if !scheme.contains(['/', '?']) => (Some(scheme), rest),
-        _ => (None, reference),
+    let base = to_uri(&format!("https://device{base}"))
+        .and_then(|base| UriAbsoluteString::try_from(base.as_str()).ok());
+    let (Some(base), Some(link)) = (base, to_uri(reference)) else {
+        return LinkDestination::Foreign(escape(reference));
     };
-    let (authority, rest) = match rest.strip_prefix("//") {
-        Some(rest) => {
-            let (authority, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-            (Some(authority), rest)
-        }
-        None => (None, rest),
-    };
-    let (path, query) = rest.split_at(rest.find('?').unwrap_or(rest.len()));
 
-    // Merge a relative path with the base.
-    let path = if authority.is_some() || path.starts_with('/') {
-        path.to_owned()
-    } else if path.is_empty() {
-        if query.is_empty() { base } else { without_query(base) }.to_owned()
-    } else {
-        format!("{}/{path}", without_query(base).rsplit_once('/').map_or("", |(folder, _)| folder))
-    };
-    let path = escape(&(without_dots(&path) + query));
+    let resolved = link.resolve_against(&base).to_dedicated_string();
+    let root = if resolved.path_str().starts_with('/') { "" } else { "/" };
+    let query = resolved.query_str().map(|query| format!("?{query}")).unwrap_or_default();
+    let path = format!("{root}{}{query}", resolved.path_str());
 
+    let scheme = link.scheme_str();
     let is_own = scheme.is_none_or(|scheme| scheme.eq_ignore_ascii_case("https"))
-        && authority.map_or(scheme.is_none(), |authority| is_origin(origin, authority));
+        && link.authority_str().map_or(scheme.is_none(), |authority| is_origin(origin, authority));
     if is_own { LinkDestination::Own(path) } else { LinkDestination::Foreign(path) }
+}
+
+/// Parses a link, after it has escaped what the service should have escaped. Brackets and `%` are escaped only if they are misplaced.
+fn to_uri(link: &str) -> Option<UriReferenceString> {
+    let escaped = utf8_percent_encode(link, NOT_IN_URI).to_string();
+    let without_brackets = escaped.replace('[', "%5B").replace(']', "%5D");
+    let without_percent = link.replace('%', "%25");
+    let without_percent = utf8_percent_encode(&without_percent, NOT_IN_URI).to_string();
+    [escaped, without_brackets, without_percent]
+        .into_iter()
+        .find_map(|text| UriReferenceString::try_from(text).ok())
 }
 
 fn is_origin(origin: &LinkTarget, authority: &str) -> bool {
@@ -63,28 +79,9 @@ fn without_query(path: &str) -> &str {
     path.split(['?', '#']).next().unwrap_or_default()
 }
 
-fn without_dots(path: &str) -> String {
-    let mut segments = Vec::new();
-    for segment in path.split('/').skip(1) {
-        match segment {
-            "." => {}
-            ".." => _ = segments.pop(),
-            _ => segments.push(segment),
-        }
-    }
-    if path.ends_with("/.") || path.ends_with("/..") {
-        segments.push("");
-    }
-    format!("/{}", segments.join("/"))
-}
-
 /// Percent-encodes what a request line cannot carry. Some services put blanks into their links.
 pub(crate) fn escape(path: &str) -> String {
-    let escape = |byte: u8| match byte.is_ascii_graphic() {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    path.bytes().map(escape).collect()
+    utf8_percent_encode(path, NOT_IN_REQUEST).to_string()
 }
 
 /// Returns the segments of a path in a form that can be compared. Services differ from their own links in case, in escapes and
@@ -141,6 +138,20 @@ mod tests {
         }
         assert!(is_own("::1", 8443, "//[0::1]:8443/x"));
         assert!(!is_own("bmc", 8443, "https://bmc/x"));
+    }
+
+    #[test]
+    fn a_link_that_is_no_valid_uri_is_escaped() {
+        for (reference, path) in [
+            ("/a b/ü", "/a%20b/%C3%BC"),
+            ("{x}", "/s/%7Bx%7D"),
+            ("/a[1]%20", "/a%5B1%5D%20"),
+            ("/5%", "/5%25"),
+        ] {
+            let resolved = resolve(&LinkTarget::new("a", 443), "/s/a|b", reference);
+            assert_eq!(resolved, LinkDestination::Own(path.to_owned()), "{reference}");
+        }
+        assert!(matches!(resolve(&LinkTarget::new("a", 443), "/", "//a:x/y"), LinkDestination::Foreign(_)));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv6Addr;
 
+use fencelab_base::address::split_port;
 use fencelab_fenced::FenceAction;
 use fencelab_fenced::cib::{DevicePlacement, FenceResource, FencingCib, NodeKind};
 use fencelab_fenced::device::{AgentCapabilities, Device, HostCheck};
@@ -408,7 +409,7 @@ fn extract_host(address: &str) -> &str {
         .split([']', '%'])
         .next()
         .is_some_and(|address| address.parse::<Ipv6Addr>().is_ok());
-    let has_port = host.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    let has_port = matches!(split_port(host), Some((_, Some(_))));
     if is_ipv6 || has_port { host } else { host_name(host) }
 }
 

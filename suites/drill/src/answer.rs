@@ -232,12 +232,14 @@ fn conclude(
     }
 
     let differences = all_differences(given, Some(setup), scenarios);
+    let has_run = scenarios.iter().any(ScenarioReport::has_run);
+    let open = if has_run { DrillVerdict::Undecided } else { DrillVerdict::NotDrilled };
     if let Some(missing) = scenarios.iter().find(|scenario| scenario.verdict == ScenarioVerdict::NotDrilled) {
-        (DrillVerdict::NotDrilled, describe_gap(missing))
+        (open, describe_gap(missing))
     } else if differences.is_empty() {
         (DrillVerdict::Survives, describe_survival(scenarios))
     } else {
-        (DrillVerdict::NotDrilled, describe_conditions(&differences))
+        (open, describe_conditions(&differences))
     }
 }
 

@@ -59,7 +59,9 @@ pub enum DrillVerdict {
     Survives,
     /// A scenario has failed.
     Fails,
-    /// None has failed, but the drill is not complete.
+    /// None has failed, but the runs do not show that the cluster survives.
+    Undecided,
+    /// Nothing has run.
     NotDrilled,
 }
 
@@ -119,6 +121,8 @@ impl DrillReport {
         match self.verdict {
             DrillVerdict::Survives => "SURVIVES",
             DrillVerdict::Fails => "FAILS",
+            DrillVerdict::Undecided => "UNDECIDED",
+            // Before format 2.0, an undecided drill was stored as not drilled.
             DrillVerdict::NotDrilled if self.scenarios.iter().any(ScenarioReport::has_run) => "UNDECIDED",
             DrillVerdict::NotDrilled => "NOT DRILLED",
         }
@@ -178,7 +182,7 @@ impl ScenarioReport {
         Self { scenario, title, verdict, outcomes, runs, discarded: Vec::new() }
     }
 
-    fn has_run(&self) -> bool {
+    pub(crate) fn has_run(&self) -> bool {
         !self.runs.is_empty() || !self.discarded.is_empty()
     }
 

@@ -101,7 +101,7 @@ pub fn refuse_confined(words: &[String]) -> Result<(), String> {
     };
     Err(format!(
         "{} sends packets to addresses other than the one it is given, so it may run only in a sandbox; \
-         use `fencelab test`, or `fencelab emulate DEVICE --run COMMAND` (docs/reference/sandbox.md)",
+         use `fencelab test`, or `fencelab emulate DEVICE -- COMMAND` (docs/reference/sandbox.md)",
         agent.display()
     ))
 }

@@ -152,7 +152,7 @@ fn end_of_upgrade(from: Side, content: &[u8]) -> Option<usize> {
     if from != Side::Device || !content.starts_with(b"HTTP/1.1 101") {
         return None;
     }
-    let position = content.windows(END_OF_HEAD.len()).position(|window| window == END_OF_HEAD);
+    let position = memchr::memmem::find(content, END_OF_HEAD);
     Some(position.map_or(content.len(), |start| start + END_OF_HEAD.len()))
 }
 

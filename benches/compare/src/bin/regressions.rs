@@ -31,7 +31,8 @@ fn main() -> Result<()> {
         std::fs::set_permissions(folder.path().join(name), PermissionsExt::from_mode(0o755))?;
     }
     let start = |name: &str| {
-        let line = format!("bench agent ./{name} --against ./same --device generic/bmc --action status");
+        let line =
+            format!("bench agent ./{name} --against ./same --device generic/bmc --action status --rounds 15");
         Command::new(&program)
             .args(line.split(' '))
             .current_dir(&folder)

@@ -74,13 +74,6 @@ impl<'s, 'a> PageLayout<'s, 'a> {
     }
 }
 
-/// Returns a page without the scripts of its links, as in `onclick="confirm('Switch all OFF?')"`.
-pub(crate) fn without_handlers(page: &str) -> String {
-    let mut parts = page.split("onclick=\"");
-    let start = parts.next().into_iter();
-    start.chain(parts.map(|part| part.split_once('"').map_or(part, |(_, rest)| rest))).collect()
-}
-
 /// Returns the offsets of the tags with one of these names.
 fn tags(page: &str, names: &[&str]) -> Vec<usize> {
     let mut starts: Vec<usize> = page.match_indices('<').map(|(at, _)| at).collect();

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_player::http::without_handlers;
 use fencelab_wire::http::Response;
 
 use super::document::{Document, last_name};
 use super::exchange::{HttpReplayClient, ParsedExchange, with_relative_links};
 use super::model::HttpModel;
-use super::page::without_handlers;
 use super::plugs::{HttpFindings, HttpStep, content};
 use super::rule::RequestText;
 use super::{MarkedRecording, plug_name};

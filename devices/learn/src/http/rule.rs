@@ -5,13 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::LazyLock;
 
-use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::names::NameKind;
+use fencelab_player::http::login::{PASSWORD, SECRET, USER, credentials};
+pub(super) use fencelab_player::http::login::{has_password, recorded_user};
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::Request;
-use regex::bytes::Regex;
 use serde_json::Value as Json;
 use toml_edit::visit_mut::VisitMut;
 use toml_edit::{Formatted, Table, Value};
@@ -20,15 +18,12 @@ use super::xml_pattern;
 use crate::dialogue::words;
 use crate::values::{in_braces, pairs, pattern, table};
 use fencelab_devices::Credentials;
+use fencelab_devices::protocol::http::form_fields;
 use fencelab_devices::protocol::http::proofs::is_volatile;
-use fencelab_devices::protocol::http::{form_fields, line};
 
 // The tokens. Those that may replace a number are numbers themselves, so that JSON stays valid.
 const PLUG: &str = "734003317";
 const STAMP: &str = "734003328";
-const USER: &str = "zqUserqz";
-const PASSWORD: &str = "zqPasswordqz";
-const SECRET: &str = "zqSecretqz";
 
 /// The start of the group for the id of a plug.
 const PLUG_GROUP: &str = "(?<plug>";
@@ -37,87 +32,6 @@ pub(super) const CALL_GROUP: &str = "(?<call>";
 
 /// The number of digits from which a number is taken for a time or a random number, with which pages avoid caches.
 const STAMP_DIGITS: usize = 10;
-/// The names that stand for a user only beside a password.
-static OTHER_USER: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(r#"(?i-u)\b(?:u|uid|usr|uname|email|client_id|\w+_user(?:name)?)(?:=|"\s*:\s*")([^&"+;\s]+)"#)
-        .ok()
-});
-
-/// The two parameters of a login of XML-RPC, which have no names.
-static UNNAMED_LOGIN: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(
-        r"(?is)<methodName>[^<]*login[^<]*</methodName>(?:\s*<[^>]*>)+([^<\s][^<]*)(?:<[^>]*>\s*)+(\*{8})<",
-    )
-    .ok()
-});
-
-/// Returns the users, passwords and other secrets in a text, in order and without overlaps, each with the token that stands for it.
-/// Only the first user and the first password are those of a login.
-fn credentials(text: &[u8]) -> Vec<(&'static str, Range<usize>)> {
-    let unnamed = UNNAMED_LOGIN.as_ref().and_then(|pattern| pattern.captures(text));
-    if let Some((user, password)) = unnamed.and_then(|groups| groups.get(1).zip(groups.get(2))) {
-        return vec![(USER, user.range()), (PASSWORD, password.range())];
-    }
-    let mut found: Vec<(&str, Range<usize>)> = Vec::new();
-    for field in FieldFinder::new(TextSyntax::Data).find(text) {
-        let token = match field.kind {
-            NameKind::User => USER,
-            NameKind::Password => PASSWORD,
-            NameKind::Token | NameKind::Ambiguous | NameKind::Command => SECRET,
-        };
-        // A name such as `key` holds a setting or a plug, unless the recorder has masked its value.
-        let is_setting = field.kind == NameKind::Ambiguous && !field.is_masked();
-        if !is_setting && found.last().is_none_or(|(_, last)| last.end <= field.range.start) {
-            let is_first = found.iter().all(|(known, _)| *known != token);
-            found.push((if is_first { token } else { SECRET }, field.range));
-        }
-    }
-
-    if place_of(&found, PASSWORD).is_some()
-        && place_of(&found, USER).is_none()
-        && let Some(user) = OTHER_USER.as_ref().and_then(|pattern| pattern.captures(text)?.get(1))
-        && found.iter().all(|(_, other)| other.end <= user.start() || user.end() <= other.start)
-    {
-        found.push((USER, user.range()));
-        found.sort_by_key(|(_, range)| range.start);
-    }
-    found
-}
-
-fn place_of(credentials: &[(&str, Range<usize>)], token: &str) -> Option<Range<usize>> {
-    credentials.iter().find(|(known, _)| *known == token).map(|(_, range)| range.clone())
-}
-
-/// Returns whether the target or the content of a request has a password.
-pub(super) fn has_password(request: &Request) -> bool {
-    [request.target.as_bytes(), &request.body]
-        .iter()
-        .any(|text| place_of(&credentials(text), PASSWORD).is_some())
-}
-
-/// Returns the user that a request names beside its password.
-pub(super) fn recorded_user(request: &Request) -> Option<String> {
-    let line = line(request);
-    let found = credentials(line.as_bytes());
-    place_of(&found, PASSWORD)?;
-    let place = place_of(&found, USER)?;
-
-    let user = line.get(place.clone()).filter(|user| *user != PLACEHOLDER)?;
-    if line[..place.start].ends_with('=') {
-        return form_fields(user)?.pop().map(|(user, _)| user);
-    }
-    Some(serde_json::from_str(&format!("\"{user}\"")).unwrap_or_else(|_| user.to_owned()))
-}
-
-/// Returns a target or a content with the lab's user and password in place of the recorded ones.
-pub(super) fn with_lab_login(text: &[u8]) -> Vec<u8> {
-    let lab = Credentials::default();
-    let mut changed = text.to_vec();
-    for (token, range) in credentials(text).into_iter().rev().filter(|(token, _)| *token != SECRET) {
-        changed.splice(range, if token == USER { lab.user.bytes() } else { lab.password.bytes() });
-    }
-    changed
-}
 
 /// A request as text, with tokens in the place of its login and its times.
 #[derive(Clone, Debug)]

@@ -3,21 +3,15 @@
 use std::collections::BTreeSet;
 
 use fencelab_wire::ipmi::NetFn;
-use fencelab_wire::ipmi::cipher_suite::{CipherSuite, ids_in_records};
+use fencelab_wire::ipmi::cipher_suite::ids_in_records;
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::command::{Payload as _, app::DeviceId};
 
-use crate::ipmi::read::{IpmiEvidence, RecordedLogin};
+use crate::ipmi::read::{CAPABILITIES, CIPHER_SUITES, IpmiEvidence};
 use crate::note::{Certainty, LearnNote};
 use crate::story::EvidenceLine;
 use fencelab_devices::protocol::ipmi::commands::CommandId;
 
-/// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
-pub(super) const CAPABILITIES: CommandId =
-    CommandId::from_netfn(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES);
-/// Get Channel Cipher Suites (§22.15).
-pub(super) const CIPHER_SUITES: CommandId =
-    CommandId::from_netfn(NetFn::APP, number::GET_CHANNEL_CIPHER_SUITES);
 const DEVICE_ID: CommandId = CommandId::from_netfn(NetFn::APP, number::GET_DEVICE_ID);
 
 /// Authentication types by their bit in the capabilities (table 22-15), as a description names them.
@@ -240,11 +234,6 @@ impl BmcAccess {
             notes.push(LearnNote::new(Certainty::Certain, "sessions", text).with_evidence(&places));
         }
     }
-
-    /// Returns whether the emulation supports all of these cipher suites.
-    pub(super) fn is_supported(suites: &[u8]) -> bool {
-        suites.iter().all(|id| CipherSuite::from_id(*id).is_some_and(CipherSuite::is_supported))
-    }
 }
 
 /// Returns whether an exchange is this command.
@@ -265,9 +254,4 @@ fn answers(recordings: &[IpmiEvidence], id: CommandId) -> impl Iterator<Item = (
             })
         })
     })
-}
-
-/// Returns how a recorded session was opened.
-pub(super) fn login(recording: &IpmiEvidence, session: u32) -> Option<&RecordedLogin> {
-    recording.logins.iter().find(|login| login.session == session)
 }

@@ -8,7 +8,6 @@ use fencelab_wire::ipmi::client::Interface;
 
 use crate::audit::{self, AuditedRequest, RequestPlayer};
 use crate::device::{EvidenceCheck, NamedTranscript};
-use crate::ipmi::access;
 use crate::ipmi::proof::IpmiReplayClient;
 use crate::ipmi::read::IpmiEvidence;
 use crate::story::acts;
@@ -18,7 +17,7 @@ use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Device, IpmiFace};
 
 /// A recorded command, with the session in which it was sent.
-pub(super) struct SessionCommand {
+pub(crate) struct SessionCommand {
     session: u32,
     interface: Interface,
     at: Duration,
@@ -47,7 +46,7 @@ pub(crate) fn audit(spec: &Arc<DeviceSpec>, transcripts: &[NamedTranscript], pro
         let recording = IpmiEvidence::from_transcript(&named.name, &named.transcript);
         let mut commands = Vec::new();
         for session in &recording.script.sessions {
-            let Some(login) = access::login(&recording, session.number) else { continue };
+            let Some(login) = recording.login(session.number) else { continue };
             let interface = if login.is_v15 {
                 Interface::Lan { auth: None }
             } else {

@@ -157,7 +157,10 @@ pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<
 fn rule(order: &ControlOrder, history: &PowerHistory) -> DraftRule {
     let effect = match (order.outcome, order.after) {
         (ControlAnswer::Code(0) | ControlAnswer::Silence, Some(power)) if order.is_done() => {
-            RuleEffect::Moves(power, history.delay(order.value, power).estimate().unwrap_or_default())
+            RuleEffect::Moves(
+                power,
+                super::delays::of_order(history, order.value, power).estimate().unwrap_or_default(),
+            )
         }
         (ControlAnswer::Code(0), _) => RuleEffect::Nothing,
         _ => RuleEffect::Usual,

@@ -174,11 +174,12 @@ pub(super) fn has_shapes(history: &PowerHistory) -> bool {
 pub(super) fn delays(history: &PowerHistory) -> OrderDelays {
     let was_ordered =
         |value: u8| history.orders.iter().any(|order| order.value == value && !order.is_refused());
-    let delay = |value: u8, power: Power| was_ordered(value).then(|| history.delay(value, power));
+    let delay =
+        |value: u8, power: Power| was_ordered(value).then(|| super::delays::of_order(history, value, power));
     OrderDelays {
         off: delay(power::OFF, Power::Off),
         on: delay(power::ON, Power::On),
-        cycle: was_ordered(power::CYCLE).then(|| history.cycle()),
+        cycle: was_ordered(power::CYCLE).then(|| super::delays::of_cycle(history)),
         soft_off: delay(power::SOFT_OFF, Power::Off),
     }
 }

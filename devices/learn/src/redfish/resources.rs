@@ -4,9 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_player::redfish::exchange::{ROOT, ResetRequest};
+use fencelab_player::redfish::is_about_logins;
 use serde_json::{Value, json};
 
-use super::exchange::{ROOT, ResetRequest};
 use crate::http::exchange::ParsedExchange;
 use crate::note::{Certainty, LearnNote};
 use fencelab_devices::PowerCommand;
@@ -244,11 +245,6 @@ impl DraftResources {
 
 /// How many addresses a note names.
 const NAMES_SHOWN: usize = 12;
-
-/// Returns whether an address is about users or sessions, of which the draft has its own.
-pub(super) fn is_about_logins(address: &str) -> bool {
-    address.split('/').any(|segment| ["SessionService", "AccountService", "Sessions"].contains(&segment))
-}
 
 fn is_member(address: &str, collection: &str) -> bool {
     address.rsplit_once('/').is_some_and(|(parent, _)| parent == format!("{ROOT}/{collection}"))

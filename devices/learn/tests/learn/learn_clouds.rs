@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use fencelab_devices::{Credentials, Device, Power};
-use fencelab_learn::verify::{FitVerdict, verify_evidence};
 use fencelab_learn::{LearnOptions, LearnedDevice, NamedTranscript, learn};
+use fencelab_verify::{FitVerdict, verify_evidence};
 
 use crate::learn_web::{NOT_FOUND, after, ask, recording_of};
 

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device};
-use fencelab_learn::verify::verify_evidence;
 use fencelab_learn::{LearnedDevice, NamedTranscript};
 use fencelab_transcript::EventKind;
+use fencelab_verify::verify_evidence;
 
 use crate::learn_console::{learned, recording};
 use crate::learn_console_plugs::{last_answer, trial};

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use fencelab_devices::RedfishResources;
-use fencelab_learn::verify::DeviceRecording;
 use fencelab_mibs::readings;
 use fencelab_recorder::anonymize::PrivacySurvey;
 use fencelab_recorder::import::walk;
 use fencelab_transcript::actions::ActionKind;
 use fencelab_transcript::{DeviceIdentity, EventKind, Transcript};
+use fencelab_verify::DeviceRecording;
 use fencelab_wire::snmp::Value;
 
 use super::mockups;

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::{Args, Command, FromArgMatches};
 use fencelab_learn::NamedTranscript;
-use fencelab_learn::verify::DeviceRecording;
 use fencelab_recorder::import::mockup;
 use fencelab_recorder::memory::MemoryBudget;
 use fencelab_transcript::Transcript;
+use fencelab_verify::DeviceRecording;
 
 use super::{ImportFormat, ImportLink, ImportSourceArgs, ImportedTranscript, consoles, unpack};
 use crate::exit::{ExitKind, OrExit, VerbError};

@@ -32,7 +32,9 @@ fn verdict(report: &DrillReport) -> Conclusion {
         }
         (DrillVerdict::Fails, None) => return as_drilled(report, Answer::Failed),
         (DrillVerdict::Survives, _) => return as_drilled(report, Answer::Passed),
-        (DrillVerdict::NotDrilled, _) => return as_drilled(report, Answer::Undecided),
+        (DrillVerdict::Undecided | DrillVerdict::NotDrilled, _) => {
+            return as_drilled(report, Answer::Undecided);
+        }
         (DrillVerdict::Fails, Some([])) if is_complete(report) => {
             (Answer::Passed, "It fails only where it failed in the baseline.")
         }

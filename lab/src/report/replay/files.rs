@@ -14,7 +14,6 @@ use crate::report::{junit_file, this_program};
 
 pub(super) fn json(report: &ReplayReport, conclusion: &Conclusion) -> Result<String, VerbError> {
     let mut json = json!({
-        "replay": ReportKind::Replay.format(),
         "by": this_program(),
         "folder": report.folder,
         "seconds": report.took.as_secs_f64(),

@@ -26,7 +26,7 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench agent                                     all agents on all devices, once
   fencelab bench agent ./new/fence_mine apc/rpdu-cli --against ./fence_mine
-  fencelab bench agent fence_ilo4 hpe/ilo4 --virtual-time --json before.json
+  fencelab bench agent fence_ilo4 hpe/ilo4 --json before.json
   fencelab bench agent fence_ilo4 hpe/ilo4 --baseline before.json
   fencelab bench agent fence_ilo4 hpe/ilo4 --action off --room";
 
@@ -53,12 +53,10 @@ pub(super) struct AgentBenchArgs {
     action: Vec<Action>,
     #[command(flatten)]
     given: AgentArgs,
-    /// Measure in virtual time, which the load on this machine cannot affect. Use this option in CI.
-    ///
-    /// This option is implied by a baseline that was measured in virtual time, and by --room without a baseline.
+    /// Measure in virtual time, even if the baseline was measured in real time. Without a baseline, this is the default.
     #[arg(long, conflicts_with = "rounds")]
     virtual_time: bool,
-    /// The number of runs in real time. The default is 15 if the results are compared or saved, and otherwise 1.
+    /// Measure in real time, with this number of runs. 15 are enough for a comparison.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: Option<u16>,
     /// The number of measurements to run in parallel. The processor time of external agents is measured only with 1.
@@ -68,7 +66,7 @@ pub(super) struct AgentBenchArgs {
     reports: ReportOptions,
 }
 
-/// The default number of rounds if the figures are compared, now or later.
+/// The default number of rounds in real time, if the figures are compared, now or later.
 const COMPARISON_ROUNDS: u16 = 15;
 
 /// What one row measures.
@@ -90,8 +88,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     }
     let tasks = tasks(args)?;
 
-    let is_virtual =
-        args.virtual_time || baseline.as_ref().map_or(args.speed.room, TimingFile::has_virtual_time);
+    let is_virtual = args.virtual_time || baseline.as_ref().is_none_or(TimingFile::has_virtual_time);
     let real_time = args.rounds.is_some() || !is_virtual;
     let plan = Plan {
         options: args.given.options(),
@@ -114,10 +111,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
         stop: &plan.stop,
     };
     if real_time {
-        eprintln!(
-            "Measuring in real time; --virtual-time avoids the waiting. \
-            Ctrl-C stops and shows the results so far."
-        );
+        eprintln!("Measuring in real time. Ctrl-C stops and shows the results so far.");
     } else if args.speed.room || tasks.len() > gate.jobs {
         eprintln!("Measuring. Ctrl-C stops and shows the results so far.");
     }

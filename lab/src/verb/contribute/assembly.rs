@@ -6,12 +6,10 @@ use std::path::Path;
 use anyhow::anyhow;
 use fencelab_base::atomic;
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
-use fencelab_learn::verify::{
-    self, DeviceRecording, DifferenceWeight, FitVerdict, VariantChoice, Verification,
-};
 use fencelab_learn::{LearnOptions, NamedTranscript};
 use fencelab_recorder::anonymize::CleanDocuments;
 use fencelab_transcript::DeviceIdentity;
+use fencelab_verify::{DeviceRecording, DifferenceWeight, FitVerdict, VariantChoice, Verification};
 use toml_edit::{InlineTable, Value};
 
 use super::description::{self, DeviceList};
@@ -160,7 +158,7 @@ impl AssembledDevice {
         );
         for (index, source) in sources.iter().enumerate() {
             let name = source.recording.name().to_owned();
-            let fit = verify::verify(&description, &source.recording, VariantChoice::Best)
+            let fit = fencelab_verify::verify(&description, &source.recording, VariantChoice::Best)
                 .or_exit(ExitKind::Input)?;
             if index >= sources_in_draft {
                 device.files.insert(name.clone(), source.content());

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
-use fencelab_learn::verify::DeviceRecording;
 use fencelab_recorder::anonymize::{CleanDocuments, RecordedDocument};
 use fencelab_transcript::Transcript;
+use fencelab_verify::DeviceRecording;
 use serde_json::Value;
 
 use super::assembly::DESCRIPTION;

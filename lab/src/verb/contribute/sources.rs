@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use fencelab_learn::NamedTranscript;
-use fencelab_learn::verify::DeviceRecording;
 use fencelab_recorder::anonymize::is_understood;
 use fencelab_transcript::{EventKind, Transcript, TranscriptHeader};
+use fencelab_verify::DeviceRecording;
 use jiff::Timestamp;
 use serde_json::Value;
 

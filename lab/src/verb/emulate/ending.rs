@@ -34,8 +34,8 @@ fn print_list(title: &str, items: impl Iterator<Item = String>, separator: &str)
     }
 }
 
-/// Prints the exit code of the command. Returns `on_failure` if that is not 0.
-pub(super) fn exit(status: ExitStatus, on_failure: ExitKind) -> Result<ExitKind, VerbError> {
+/// Prints the exit code of the command. Any code but 0 is a failure.
+pub(super) fn exit(status: ExitStatus) -> Result<ExitKind, VerbError> {
     match status.code() {
         None => Err(VerbError::new(ExitKind::Command, "the command was killed by a signal")),
         Some(code) if code == i32::from(NOT_STARTED_CODE) => {
@@ -43,7 +43,7 @@ pub(super) fn exit(status: ExitStatus, on_failure: ExitKind) -> Result<ExitKind,
         }
         Some(code) => {
             eprintln!("exit code of the command: {code}");
-            Ok(if code == 0 { ExitKind::Success } else { on_failure })
+            Ok(if code == 0 { ExitKind::Success } else { ExitKind::Findings })
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `fencelab emulate DEVICE --run COMMAND`: runs one command in a sandbox, in which only the device can be reached.
+//! `fencelab emulate DEVICE -- COMMAND`: runs a confined command in a sandbox, in which only the device can be reached.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -28,23 +28,13 @@ const INHERITED: [&str; 3] = ["LD_LIBRARY_PATH", "PYTHONPATH", "TERM"];
 /// The file in the home that holds the options of the device, as an agent reads them from standard input.
 const OPTIONS_FILE: &str = "options";
 
-/// Runs the command in `words`. Returns `on_failure` if it fails.
-pub(super) fn run(
-    args: &EmulateArgs,
-    words: &[String],
-    spec: &Arc<DeviceSpec>,
-    on_failure: ExitKind,
-) -> Result<ExitKind, VerbError> {
+pub(super) fn run(args: &EmulateArgs, spec: &Arc<DeviceSpec>) -> Result<ExitKind, VerbError> {
     let _scratch = ScratchFolder::start();
-    runtime()?.block_on(serve(args, words, spec, on_failure))
+    runtime()?.block_on(serve(args, spec))
 }
 
-async fn serve(
-    args: &EmulateArgs,
-    words: &[String],
-    spec: &Arc<DeviceSpec>,
-    on_failure: ExitKind,
-) -> Result<ExitKind, VerbError> {
+async fn serve(args: &EmulateArgs, spec: &Arc<DeviceSpec>) -> Result<ExitKind, VerbError> {
+    let words = &args.client;
     let mut signals = ShutdownSignals::catch()?;
     let env = INHERITED
         .iter()
@@ -89,7 +79,7 @@ async fn serve(
         recorder.finish()?;
     }
     first.with(ending::print_plugs);
-    ending::exit(status, on_failure)
+    ending::exit(status)
 }
 
 /// Returns the options of the device. If it needs a login and does not say how an agent gets that, the usual options are added.

@@ -1,8 +1,8 @@
 //! Turns the user's call of an agent into a template for all actions and plugs.
 
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use fencelab_base::address::split_port;
 use fencelab_devices::Power;
 use fencelab_exec::programs::find_program;
 use fencelab_exec::{plugin, proxies};
@@ -466,15 +466,10 @@ fn plugin_options_to_input(call: &mut CallTemplate) {
 
 /// Splits `--device` into a host and a port. The host of a serial line is its path.
 fn split_address(device: &str) -> Result<(String, Option<u16>), VerbError> {
-    let bare = device.trim_matches(['[', ']']);
-    if device.starts_with('/') || bare.parse::<IpAddr>().is_ok() || !device.contains(':') {
-        return Ok((bare.split(',').next().unwrap_or(bare).to_owned(), None));
-    }
-
-    let parts = device.rsplit_once(':').filter(|(host, _)| !host.contains(['/', '@']));
-    parts
-        .and_then(|(host, port)| Some((host.trim_matches(['[', ']']).to_owned(), Some(port.parse().ok()?))))
-        .ok_or_else(|| usage("write --device as HOST or HOST:PORT"))
+    let (host, port) = split_port(device)
+        .filter(|(host, _)| host.starts_with('/') || !host.contains(['/', '@']))
+        .ok_or_else(|| usage("write --device as HOST or HOST:PORT"))?;
+    Ok((host.split(',').next().unwrap_or(host).to_owned(), port))
 }
 
 fn named_port(option: &CallOption) -> Option<u16> {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
+use fencelab_base::address::split_port;
 use fencelab_recorder::proxy::{DeviceAddress, ProxyLimits};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter};
 use fencelab_wire::serial::Line;
@@ -72,11 +73,8 @@ impl RecordedDevice {
 
 /// Returns the device at `socket`, with its host name if `--device` has one.
 fn named(device: &str, socket: SocketAddr) -> DeviceAddress {
-    let (host, port) = device.split_once(':').unwrap_or((device, ""));
-    // With a second colon, it is an address of IPv6.
-    if port.contains(':') || host.parse::<IpAddr>().is_ok() {
-        return socket.into();
-    }
+    let is_name = |host: &&str| !host.contains(':') && host.parse::<IpAddr>().is_err();
+    let Some(host) = split_port(device).map(|(host, _)| host).filter(is_name) else { return socket.into() };
     let others = (host, 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip()).collect();
     DeviceAddress { socket, name: Some(host.to_owned()), others }
 }

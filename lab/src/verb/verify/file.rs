@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_learn::verify::{DifferenceWeight, WeightedDifference};
+use fencelab_verify::{DifferenceWeight, WeightedDifference};
 use serde::{Deserialize, Serialize};
 
 use super::{DeviceFit, RecordingResult};

@@ -1,6 +1,6 @@
 //! Renders the evidence of `verify` for the terminal.
 
-use fencelab_learn::verify::{Comparison, DifferenceWeight, FitVerdict};
+use fencelab_verify::{Comparison, DifferenceWeight, FitVerdict};
 
 use super::{DeviceFit, RecordingResult};
 use crate::terminal::{harmless, width, wrap_text};

@@ -1,7 +1,7 @@
 //! Judges the comparisons of `verify`, and gives the result in the form of each report.
 
-use fencelab_learn::verify::{Comparison, DifferenceWeight, FitVerdict};
 use fencelab_suites::shell_quote;
+use fencelab_verify::{Comparison, DifferenceWeight, FitVerdict};
 use quick_junit::TestSuite;
 
 use super::file::VerificationFile;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng as _, SeedableRng as _};
 use fencelab_devices::{DeviceSpec, IpmiFace, Power, RedfishFace};
-use fencelab_learn::verify::{DifferenceWeight, FitVerdict, verify_evidence};
 use fencelab_learn::{LearnError, LearnOptions, NamedTranscript, ReplayDraft, ReplayDraftError};
 use fencelab_mibs::WalkSurvey;
 use fencelab_suites::Action;
 use fencelab_transcript::EventKind;
+use fencelab_verify::{DifferenceWeight, FitVerdict, verify_evidence};
 use fencelab_wire::snmp::walk;
 
 use super::recording::{self, DeviceAgent};

@@ -108,7 +108,7 @@ impl DrawnHosts {
     fn is_answered(&self) -> bool {
         let transports = if self.names_transports { "--transport rc,ipoib" } else { "" };
         let (report, text) = self.build().measure(&format!("{OPTIONS} {transports}"), 0);
-        let headline = report["answer"]["headline"].as_str().unwrap();
+        let headline = report["answer"]["what"].as_str().unwrap();
         println!("{:.2}: {headline}", self.factor);
 
         let truth = match self.factor {

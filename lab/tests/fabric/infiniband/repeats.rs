@@ -41,7 +41,7 @@ fn a_host_whose_loopback_is_slow_too_leaves_the_gate_undecided() {
 
     let (report, _) = compare(&hosts, 8);
 
-    assert_has(report["answer"]["headline"].as_str().unwrap(), "b was too busy to tell");
+    assert_has(report["answer"]["what"].as_str().unwrap(), "b was too busy to tell");
     let repeats = report["transports"][0]["pairs"][0]["alone"]["gigabits_per_s"][1].as_array().unwrap();
     assert_eq!(repeats.len(), 15);
 }

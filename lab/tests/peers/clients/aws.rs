@@ -10,7 +10,7 @@ fn fence_aws(emulation: &[&str], options: &str) -> String {
     all_output(&run(fencelab()
         .args(["emulate", "aws/ec2"])
         .args(emulation)
-        .args(["--run", "sh", "-c", &script])))
+        .args(["--", "sh", "-c", &script])))
 }
 
 /// Checks the exit code of the agent, and the true state of its plug.

@@ -75,7 +75,8 @@ pub(crate) fn comparable_cases<'a>(
     before: &'a FabricReport,
     now: &'a FabricReport,
 ) -> Result<Vec<CasePair<'a>>, String> {
-    if before.fabric.split('.').next() != now.fabric.split('.').next() {
+    let is_known = |report: &FabricReport| matches!(report.fabric.split('.').next(), Some("1" | "2"));
+    if !is_known(before) || !is_known(now) {
         return Err(format!(
             "the reports have incompatible format versions, {} and {}",
             before.fabric, now.fabric

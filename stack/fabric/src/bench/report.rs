@@ -303,8 +303,8 @@ impl DetectionTimes {
 }
 
 impl FabricReport {
-    /// The version of the format that is written. Another major number is an incompatible format.
-    pub const FORMAT: &str = "1.14";
+    /// The version of the format that is written. The measurements of 1.x can still be compared with it.
+    pub const FORMAT: &str = "2.0";
 
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {

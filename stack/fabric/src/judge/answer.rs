@@ -15,6 +15,7 @@ use super::{busy_warning, format_number, leading_transports, never_settled, repl
 #[derive(Serialize)]
 pub struct FabricAnswer {
     /// The sentence.
+    #[serde(rename = "what")]
     pub headline: String,
     /// The sentences that explain it.
     pub reasons: Vec<String>,

@@ -21,8 +21,6 @@ pub struct RdmaGains {
     /// The network, if RDMA was measured on several.
     network: Option<String>,
     against: IpReference,
-    /// Always true. Before format 1.12, a comparison could have two wires.
-    same_network: bool,
     needs: Vec<NeedGain>,
     /// The needs for which only one side has a result.
     not_judged: Vec<ClusterNeed>,
@@ -142,7 +140,6 @@ impl RdmaGains {
             waiting,
             network: place.clone().filter(|_| has_others).map(|(_, name)| name),
             against: IpReference::of(report, first_ip),
-            same_network: true,
             needs,
             not_judged,
             place,

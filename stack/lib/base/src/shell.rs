@@ -1,6 +1,9 @@
 //! Quotes words for a POSIX shell, and splits a line into words as one does.
 
 /// Quotes a word for a shell, if it needs quoting.
+///
+/// People read these commands, so this is not left to shlex. That crate quotes each `name=value`, and writes
+/// `^node\d$` as `'^node'"\\d"'$'`.
 #[must_use]
 pub fn shell_quote(word: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=,@%+".contains(letter);
@@ -15,36 +18,24 @@ pub fn shell_quote(word: &str) -> String {
 #[derive(Debug, Eq, PartialEq)]
 pub struct UnclosedQuote(pub Vec<String>);
 
-/// Splits a command line into words. Quotes and backslashes work as in a shell, and nothing is expanded.
+/// Splits a command line into words. Quotes and backslashes work as in a shell, nothing is expanded, and `#` begins no comment.
 ///
 /// # Errors
 /// A quote is not closed.
 pub fn split_words(text: &str) -> Result<Vec<String>, UnclosedQuote> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        match (quote, c) {
-            (None, ' ' | '\t' | '\n') => words.extend(word.take()),
-            (None, '\'' | '"') => {
-                quote = Some(c);
-                word.get_or_insert_default();
-            }
-            (Some(open), close) if open == close => quote = None,
-            (None, '\\') => word.get_or_insert_default().extend(chars.next()),
-            (Some('"'), '\\') => {
-                let word = word.get_or_insert_default();
-                match chars.next_if(|next| matches!(next, '"' | '\\' | '$' | '`')) {
-                    Some(escaped) => word.push(escaped),
-                    None => word.push('\\'),
-                }
-            }
-            (_, c) => word.get_or_insert_default().push(c),
-        }
-    }
-    words.extend(word);
-    if quote.is_some() { Err(UnclosedQuote(words)) } else { Ok(words) }
+    // A backslash at the end only says that the command goes on.
+    split_without_comments(text).or_else(|| split_without_comments(text.strip_suffix('\\')?)).ok_or_else(
+        || {
+            let mut closed = ["'", "\"", "\n\""].into_iter().map(|end| format!("{text}{end}"));
+            UnclosedQuote(closed.find_map(|line| split_without_comments(&line)).unwrap_or_default())
+        },
+    )
+}
+
+/// shlex would drop a word such as Pacemaker's `#uname` as a comment. So it sees each `#` as a zero, which no argument has.
+fn split_without_comments(line: &str) -> Option<Vec<String>> {
+    let words = shlex::split(&line.replace('#', "\0"))?;
+    Some(words.iter().map(|word| word.replace('\0', "#")).collect())
 }
 
 #[cfg(test)]
@@ -57,5 +48,18 @@ mod tests {
         assert_eq!(shell_quote("two words"), "'two words'");
         assert_eq!(shell_quote("it's"), "'it'\\''s'");
         assert_eq!(shell_quote(""), "''");
+    }
+
+    #[test]
+    fn a_line_is_split_as_by_a_shell() {
+        let words = split_words(r#"rule #uname 'a b' "c \"d\"" e\ f '' \"#).unwrap();
+        assert_eq!(words, ["rule", "#uname", "a b", "c \"d\"", "e f", ""]);
+    }
+
+    #[test]
+    fn an_open_quote_ends_with_the_line() {
+        for line in ["-J 'a b", "-J \"a b", "-J \"a b\\"] {
+            assert_eq!(split_words(line), Err(UnclosedQuote(vec!["-J".into(), "a b".into()])), "{line}");
+        }
     }
 }

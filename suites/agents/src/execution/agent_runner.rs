@@ -343,7 +343,7 @@ impl AgentRunner {
             self.fill_recorded_call(job, folder, time, sandbox_values.as_ref(), &mut call, &mut env)?;
         if job.sandbox.is_some() {
             // A reader may paste the command, which must not start the agent outside a sandbox.
-            shown.command.splice(..0, ["fencelab", "emulate", &spec.id, "--run"].map(str::to_owned));
+            shown.command.splice(..0, ["fencelab", "emulate", &spec.id, "--"].map(str::to_owned));
         }
 
         // Decide when the agent is killed, and complete its environment.

@@ -60,7 +60,7 @@ fn wrong_form(candidate: &DeviceCandidate<'_>) -> Option<&'static str> {
 
     let appends_port = APPEND_PORT.contains(&agent)
         || ["lanplus", "community", "ssh"].iter().any(|option| candidate.options.takes(option));
-    let has_port = value.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    let has_port = !value.starts_with('[') && matches!(split_port(value), Some((_, Some(_))));
     (has_port && appends_port)
         .then_some("includes a port number, but this agent expects that in the option ipport")
 }

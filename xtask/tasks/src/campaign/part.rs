@@ -335,7 +335,7 @@ fn both_clocks(size: CampaignSize) -> anyhow::Result<()> {
 fn published_recordings() -> anyhow::Result<()> {
     let Some(folder) = std::env::var_os(RECORDINGS) else {
         bail!(
-            "set {RECORDINGS} to the folder with the recordings that `checked` names (devices/learn/src/verify/README.md)"
+            "set {RECORDINGS} to the folder with the recordings that `checked` names (devices/verify/README.md)"
         );
     };
     let folder = std::path::absolute(folder)?;

@@ -11,7 +11,7 @@ use crate::{judges, lint, package, peers, python, stack, tools};
 pub(crate) enum CiPart {
     /// `cargo test`: the quick tests, which need no other program.
     Test,
-    /// Whole searches and sweeps over the corpus, in an optimized build. They need no other program.
+    /// Whole searches, sweeps over the corpus and the other costly tests, in an optimized build. They need no other program.
     Searches,
     /// Formatting, clippy, documentation, licences, and the linters of scripts.
     Lint,
@@ -38,10 +38,12 @@ impl CiPart {
         }
     }
 
-    /// Returns the names of the test targets of this part. They are the same in every crate.
+    /// Returns the names of the test targets of this part. Several crates may use the same name.
     pub(crate) fn test_targets(self) -> &'static [&'static str] {
         match self {
-            Self::Searches => &["searches"],
+            Self::Searches => {
+                &["searches", "agents", "check", "devices", "learn", "program", "recorder", "serve", "suites"]
+            }
             Self::Lab => &["peers"],
             Self::Cluster => &["cluster", "scenarios"],
             Self::Fabric => &["fabric"],

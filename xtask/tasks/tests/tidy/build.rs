@@ -44,7 +44,8 @@ fn every_test_target_is_run_by_cargo_test_or_by_ci_or_by_a_campaign() {
             let what = format!("the test {} of {}", target["name"], package["name"]);
             let name = target["name"].as_str().expect("a name");
             let is_of_campaign = ["sbd", "reservations"].contains(&name);
-            if is_of_campaign || ["searches", "peers", "cluster", "scenarios", "fabric"].contains(&name) {
+            let is_of_ci = include_str!("../../src/ci/part.rs").contains(&format!("\"{name}\""));
+            if is_of_campaign || is_of_ci {
                 assert_eq!(target["test"], false, "{what} needs `test = false`");
             } else {
                 assert!(is_default && target["test"] == true, "nothing runs {what}");

@@ -81,6 +81,8 @@ fn sans_io_crates_name_no_clock_and_no_socket() {
         "stack/lib/mibs/src",
         "devices/core/src",
         "devices/learn/src",
+        "devices/player/src",
+        "devices/verify/src",
         "transcripts/src",
     ];
     for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {

@@ -77,7 +77,7 @@ pub struct RecordedOutput {
 /// Returns where a further document of XML begins.
 fn second_document(bytes: &[u8]) -> Option<usize> {
     const DECLARATION: &[u8] = b"<?xml";
-    bytes.windows(DECLARATION.len()).skip(1).position(|start| start == DECLARATION).map(|at| at + 1)
+    memchr::memmem::find_iter(bytes, DECLARATION).find(|at| *at > 0)
 }
 
 /// A key that the client pressed, with its time and its line in the transcript.

@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use fencelab_base::address::split_port;
+
 /// A web server, with all its known names and addresses.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct WebServer {
@@ -31,16 +33,13 @@ impl WebServer {
     #[must_use]
     pub fn parse(is_tls: bool, authority: &str) -> Option<Self> {
         let authority = authority.trim();
-        let (host, port) = match authority.rsplit_once(':') {
-            Some((host, "")) => (host, default_port(is_tls)),
-            Some((host, port)) if !port.ends_with(']') => (host, port.parse().ok()?),
-            _ => (authority, default_port(is_tls)),
+        let (host, port) = split_port(authority)?;
+        let is_valid = if authority.starts_with('[') {
+            without_zone(host).parse::<Ipv6Addr>().is_ok()
+        } else {
+            host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte))
         };
-        let is_valid = match host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            Some(address) => without_zone(address).parse::<Ipv6Addr>().is_ok(),
-            None => host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte)),
-        };
-        (is_valid && !host.is_empty()).then(|| Self::new(is_tls, host, port))
+        (is_valid && !host.is_empty()).then(|| Self::new(is_tls, host, port.unwrap_or(default_port(is_tls))))
     }
 
     /// Adds addresses by which the server is also known.

@@ -1,0 +1,3 @@
+//! SNMP: a client of an emulated device.
+
+pub mod player;
