@@ -6,14 +6,15 @@ use std::sync::OnceLock;
 use std::{fs, io};
 
 use fencelab_exec::trust::{AUTHORITY_NAME, BUNDLES, CA_VARIABLES};
+use fencelab_wire::tls::AuthorityId;
 
 use crate::exit::VerbError;
 use crate::{output, scratch};
 
 /// Writes the file of `--ca`. That of an earlier run is replaced without `--force`.
-pub(crate) fn write(path: &Path, force: bool) -> Result<(), VerbError> {
+pub(crate) fn write(path: &Path, authority: AuthorityId, force: bool) -> Result<(), VerbError> {
     let is_ours = path.is_file() && fs::read_to_string(path).is_ok_and(|text| is_own_certificate(&text));
-    output::write_authority(path, force || is_ours)
+    output::write_authority(path, authority, force || is_ours)
 }
 
 /// Returns whether a text is a certificate of the lab's authority, and nothing else.
@@ -28,24 +29,45 @@ fn is_own_certificate(text: &str) -> bool {
 
 /// Adds the lab's authority to those that a command trusts. A password script may need the others.
 pub(crate) fn trust(command: &mut Command) -> io::Result<()> {
-    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    let folder = match FOLDER.get() {
-        Some(folder) => folder,
-        None => write_bundles().map(|folder| FOLDER.get_or_init(|| folder))?,
+    static VARIABLES: OnceLock<Vec<(&str, PathBuf)>> = OnceLock::new();
+    let variables = match VARIABLES.get() {
+        Some(variables) => variables,
+        None => variables(|_| AuthorityId::default()).map(|new| VARIABLES.get_or_init(|| new))?,
     };
-    command.envs(CA_VARIABLES.map(|name| (name, folder.join(name))));
+    command.envs(variables.clone());
     Ok(())
 }
 
-/// Returns a folder with a bundle for each variable that names one.
-fn write_bundles() -> io::Result<PathBuf> {
-    let folder = scratch::folder_until_exit()?;
-    let certificate = fencelab_serve::authority_certificate()?;
+/// Returns each variable for authorities, with a copy of its file that also has the stand-in for that file.
+pub(crate) fn variables(stand_in: impl Fn(&Path) -> AuthorityId) -> io::Result<Vec<(&'static str, PathBuf)>> {
+    let mut variables = Vec::new();
     for name in CA_VARIABLES {
-        let named = [name].into_iter().chain(CA_VARIABLES).filter_map(std::env::var_os);
-        let mut files = named.map(PathBuf::from).chain(BUNDLES.map(PathBuf::from));
-        let others = files.find_map(|file| fs::read(file).ok()).unwrap_or_default();
-        fs::write(folder.join(name), [certificate.as_bytes(), &others].concat())?;
+        let file = file_of_variable(name).unwrap_or_default();
+        variables.push((name, extended_copy(&file, stand_in(&file))?));
     }
-    Ok(folder)
+    Ok(variables)
+}
+
+/// Returns a copy of a file of authorities that also has one of the lab.
+pub(crate) fn extended_copy(file: &Path, authority: AuthorityId) -> io::Result<PathBuf> {
+    let copy = scratch::folder_until_exit()?.join("authorities.pem");
+    let others = fs::read(file).unwrap_or_default();
+    fs::write(&copy, [&others[..], b"\n", authority.certificate()?.as_bytes()].concat())?;
+    Ok(copy)
+}
+
+/// Returns the file that the clients of a variable use: its value, or else their next choice.
+pub(crate) fn file_of_variable(name: &str) -> Option<PathBuf> {
+    let next = match name {
+        "REQUESTS_CA_BUNDLE" => Some("CURL_CA_BUNDLE"),
+        "CURL_CA_BUNDLE" => Some("SSL_CERT_FILE"),
+        _ => None,
+    };
+    let mut values = [name].into_iter().chain(next).filter_map(std::env::var_os);
+    values.find(|value| !value.is_empty()).map(PathBuf::from).or_else(system_bundle)
+}
+
+/// Returns the file with the authorities that the system trusts.
+pub(crate) fn system_bundle() -> Option<PathBuf> {
+    BUNDLES.into_iter().map(PathBuf::from).find(|file| file.is_file())
 }

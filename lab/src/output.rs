@@ -9,8 +9,8 @@ use clap::Args;
 use fencelab_base::atomic;
 use fencelab_base::input::InputKind;
 use fencelab_host::terminal::harmless;
-use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
+use fencelab_wire::tls::AuthorityId;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -116,11 +116,11 @@ pub(crate) fn last_failure(
     Err(last)
 }
 
-/// Writes the certificate of the authority that signs all other certificates of this run.
-pub(crate) fn write_authority(path: &Path, force: bool) -> Result<(), VerbError> {
+/// Writes the certificate of an authority of this run.
+pub(crate) fn write_authority(path: &Path, authority: AuthorityId, force: bool) -> Result<(), VerbError> {
     check_writable(path, force)?;
     let certificate =
-        authority_certificate().map_err(|error| anyhow!("cannot create the certificate: {error}"));
+        authority.certificate().map_err(|error| anyhow!("cannot create the certificate: {error}"));
     to_file(path, certificate.or_exit(ExitKind::System)?.as_bytes())
 }
 

@@ -68,9 +68,18 @@ pub struct ClientTrust {
     /// A file with the lines of `known_hosts` that are about the device. If it has any key, the proxy refuses a device
     /// with another one. With a line [`Self::LENIENT`], it only withholds passwords from such a device, as ssh does.
     pub host_keys: Option<PathBuf>,
-    /// The PEM files of the authorities that the client trusts. The proxy shows a valid certificate only if the
-    /// device's own is valid by these.
-    pub authorities: Vec<PathBuf>,
+    /// The lists of authorities by which the client may judge the device, the likeliest first.
+    pub authorities: Vec<TrustSource>,
+}
+
+/// One list of authorities of a client.
+#[derive(Clone, Debug)]
+pub struct TrustSource {
+    /// Its PEM file.
+    pub file: PathBuf,
+    /// The authorities of the lab that the client gets in its place. They sign the proxy's certificate only if the
+    /// device's own is valid by this file alone.
+    pub stand_ins: Vec<fencelab_wire::tls::AuthorityId>,
 }
 
 impl ClientTrust {

@@ -108,8 +108,8 @@ pub(crate) struct RecordArgs {
     ca: Option<PathBuf>,
     /// A PEM file with the authority of the device's certificate, or with that certificate itself.
     ///
-    /// The recorder's certificate is valid only if the device's is. By default, fencelab checks it with the file that
-    /// the command names, with those of SSL_CERT_FILE, REQUESTS_CA_BUNDLE and CURL_CA_BUNDLE, or with the system's.
+    /// The recorder's certificate is valid only if the device's is. By default, the command accepts the recorder only if
+    /// its own list of authorities has the device's. With this file, the command accepts it with any list.
     #[arg(long, value_name = "FILE")]
     trust: Vec<PathBuf>,
     /// The action that the recorded client performs. By default, fencelab reads the action from the command's

@@ -48,7 +48,7 @@ struct CommandEnd<'a> {
 pub(super) fn run(devices: &[RecordArgs], paths: &[PathBuf]) -> Result<ExitKind, VerbError> {
     let args = &devices[0];
     if let Some(ca) = &args.ca {
-        authority::write(ca, args.force)?;
+        authority::write(ca, trust::OF_CA_OPTION, args.force)?;
     }
     let real: Vec<_> = devices.iter().map(RecordedDevice::from_args).collect::<Result<_, _>>()?;
     let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };

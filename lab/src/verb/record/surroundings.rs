@@ -18,12 +18,12 @@ use fencelab_transcript::Map;
 
 use super::RecordArgs;
 use super::real_device::RecordedDevice;
-use super::trust::NamedCertificates;
+use super::trust::AuthorityFiles;
+use crate::client_login;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::{avoid_proxies, check_redirect, start_sandbox};
 use crate::protocol::LinkName;
 use crate::ssh_wrapper::SshWrapper;
-use crate::{authority, client_login};
 
 /// The sandbox and the variables of a recorded command. The default is for a recording without a command.
 #[derive(Default)]
@@ -42,7 +42,8 @@ pub(super) struct Surroundings {
     names_proxy: bool,
     /// Whether the recorder is named as the command's HTTP proxy.
     is_proxied: bool,
-    is_tls: bool,
+    /// The variables that let the command trust the recorder.
+    trust_variables: Vec<(&'static str, PathBuf)>,
 }
 
 /// The part of the surroundings that belongs to one device.
@@ -105,16 +106,18 @@ impl Surroundings {
         let mut this = Self {
             reach: usual_reach(args, has_host_network),
             is_proxied: is_web && is_redirected && !has_host_network,
-            is_tls,
             names_proxy,
             ..Self::default()
         };
         if is_redirected && is_tls && !has_host_network {
             this.reach.bundles = bundles_of(&named_programs(&args.command));
         }
-        if is_tls && !has_host_network {
-            this.reach.replacements =
-                NamedCertificates::find(args, command).replacements().or_exit(ExitKind::System)?;
+        if is_tls {
+            let files = AuthorityFiles::find(args, Some(command));
+            this.trust_variables = files.variables().or_exit(ExitKind::System)?;
+            if !has_host_network {
+                this.reach.replacements = files.replacements().or_exit(ExitKind::System)?;
+            }
         }
         for (args, address) in all.iter().zip(addresses) {
             let mut device = DeviceSurroundings::default();
@@ -235,9 +238,7 @@ impl Surroundings {
             );
             ssh.aim_at(&Vec::from_iter(places)).or_exit(ExitKind::System)?;
         }
-        if self.is_tls {
-            authority::trust(&mut keeper).or_exit(ExitKind::System)?;
-        }
+        keeper.envs(self.trust_variables.clone());
         if let Some(socket) = self.socket.filter(|_| self.is_proxied) {
             keeper.envs(PROXY_VARIABLES.map(|name| (name, format!("http://{socket}"))));
             for name in ["no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"] {

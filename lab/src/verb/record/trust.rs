@@ -1,11 +1,12 @@
 //! Finds the keys and the authorities by which the recorded command would judge its device.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use fencelab_exec::trust::{BUNDLES, CA_VARIABLES};
-use fencelab_recorder::link::ClientTrust;
+use fencelab_exec::trust::CA_VARIABLES;
+use fencelab_recorder::link::{ClientTrust, TrustSource};
 use fencelab_recorder::run::RecordedCommand;
+use fencelab_wire::tls::AuthorityId;
 
 use super::RecordArgs;
 use super::real_device::RecordedDevice;
@@ -13,7 +14,10 @@ use super::surroundings::Surroundings;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
 use crate::ssh_wrapper::host_keys;
-use crate::{client_login, input, scratch};
+use crate::{authority, client_login, input, scratch};
+
+/// The authority whose certificate `--ca` writes.
+pub(super) const OF_CA_OPTION: AuthorityId = AuthorityId(1);
 
 /// Returns what the recorder needs to check the device in the command's place.
 pub(super) fn of_command(
@@ -25,8 +29,8 @@ pub(super) fn of_command(
     for file in &args.trust {
         fs::File::open(file).map_err(|error| input::unreadable(file, error))?;
     }
-    let named = command.map(|command| NamedCertificates::find(args, command)).unwrap_or_default();
-    let mut trust = ClientTrust { authorities: named.authorities(args), ..surroundings.device(args).trust };
+    let authorities = AuthorityFiles::find(args, command).sources(args);
+    let mut trust = ClientTrust { authorities, ..surroundings.device(args).trust };
 
     // Without a wrapper for ssh, the usual files of known hosts count.
     if let (RecordedDevice::At(device), LinkName::Ssh, None) = (device, args.link, &trust.host_keys) {
@@ -38,58 +42,77 @@ pub(super) fn of_command(
     Ok(trust)
 }
 
-/// The files of PEM that a command names, as in `curl --cacert FILE`.
+/// The files by which a command may judge a certificate. Only the command knows which of them it uses. So it finds
+/// another authority of the lab in each, which signs for the recorder only if that file trusts the device.
 #[derive(Default)]
-pub(super) struct NamedCertificates {
-    files: Vec<PathBuf>,
-    /// Whether it also names a private key. A certificate may then be its own, and no authority.
-    has_key: bool,
+pub(super) struct AuthorityFiles {
+    /// The files that the command names, as in `curl --cacert FILE`.
+    named: Vec<PathBuf>,
+    /// The files of the variables, and then that of the system.
+    usual: Vec<PathBuf>,
 }
 
-impl NamedCertificates {
-    pub(super) fn find(args: &RecordArgs, command: &RecordedCommand) -> Self {
-        let own = args.ca.as_ref().and_then(|path| std::path::absolute(path).ok());
-        let mut named = Self::default();
-        for file in client_login::named_files(command).into_iter().filter(|_| args.has_usual_command()) {
+impl AuthorityFiles {
+    pub(super) fn find(args: &RecordArgs, command: Option<&RecordedCommand>) -> Self {
+        let own = args.ca.as_deref().map(real_path);
+        let mut named = Vec::new();
+        for file in
+            command.filter(|_| args.has_usual_command()).into_iter().flat_map(client_login::named_files)
+        {
             let text = fs::read_to_string(&file.path).unwrap_or_default();
-            if text.contains("PRIVATE KEY-----") {
-                named.has_key = true;
-            } else if text.contains("CERTIFICATE-----")
-                && !text.starts_with("#!")
-                && Some(&file.path) != own.as_ref()
-            {
-                named.files.push(file.path);
+            let is_list = text.contains("CERTIFICATE-----")
+                && !text.contains("PRIVATE KEY-----")
+                && !text.starts_with("#!");
+            named.extend(Some(real_path(&file.path)).filter(|path| is_list && Some(path) != own.as_ref()));
+        }
+
+        let usual =
+            CA_VARIABLES.map(authority::file_of_variable).into_iter().chain([authority::system_bundle()]);
+        Self { named, usual: usual.flatten().map(|file| real_path(&file)).collect() }
+    }
+
+    /// A sandbox puts the default authority in the place of the system's.
+    fn stand_in(&self, file: &Path) -> AuthorityId {
+        let file = real_path(file);
+        let is_system = authority::system_bundle().is_some_and(|system| real_path(&system) == file);
+        let position = self.named.iter().chain(&self.usual).position(|it| *it == file).filter(|_| !is_system);
+        position.map_or_else(AuthorityId::default, |position| AuthorityId(OF_CA_OPTION.0 + 1 + position))
+    }
+
+    fn sources(&self, args: &RecordArgs) -> Vec<TrustSource> {
+        let mut own: Vec<TrustSource> = Vec::new();
+        for file in self.named.iter().chain(&self.usual) {
+            if own.iter().all(|source| source.file != *file) {
+                let mut stand_ins = vec![self.stand_in(file)];
+                let fills_ca = args.ca.is_some() && args.trust.is_empty() && self.usual.contains(file);
+                stand_ins.extend(fills_ca.then_some(OF_CA_OPTION));
+                own.push(TrustSource { file: file.clone(), stand_ins });
             }
         }
-        named
-    }
 
-    /// Returns the files of the trusted authorities. As in clients, a named file replaces the usual ones.
-    fn authorities(&self, args: &RecordArgs) -> Vec<PathBuf> {
-        let mut files = [&args.trust[..], &self.files].concat();
-        if files.is_empty() || self.has_key && args.trust.is_empty() {
-            files.extend(usual_authorities());
+        // The user's --trust counts for every client. That of `new` only replaces a file in the agent's options.
+        let mut stand_ins = vec![OF_CA_OPTION];
+        if args.has_usual_command() {
+            stand_ins.extend(own.iter().map(|source| source.stand_ins[0]).chain([AuthorityId::default()]));
         }
-        files
+        let given =
+            args.trust.iter().map(|file| TrustSource { file: file.clone(), stand_ins: stand_ins.clone() });
+        given.chain(own).collect()
     }
 
-    /// Returns a copy of each file that also has the lab's authority, with the file that it is to cover in a sandbox.
+    /// Returns a copy of each named file that also has its stand-in, with the file that it is to cover in a sandbox.
     pub(super) fn replacements(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
-        let mut replacements = Vec::new();
-        for file in &self.files {
-            let copy = scratch::folder_until_exit()?.join("authorities.pem");
-            fs::write(&copy, fs::read_to_string(file)? + "\n" + &fencelab_serve::authority_certificate()?)?;
-            replacements.push((copy, file.canonicalize()?));
-        }
-        Ok(replacements)
+        let replace =
+            |file: &PathBuf| Ok((authority::extended_copy(file, self.stand_in(file))?, file.clone()));
+        self.named.iter().map(replace).collect()
+    }
+
+    /// Returns the variables by which the command finds the stand-ins of the usual files.
+    pub(super) fn variables(&self) -> io::Result<Vec<(&'static str, PathBuf)>> {
+        authority::variables(|file| self.stand_in(file))
     }
 }
 
-fn usual_authorities() -> Vec<PathBuf> {
-    let mut files = Vec::from_iter(CA_VARIABLES.into_iter().filter_map(std::env::var_os).map(PathBuf::from));
-    files.dedup();
-    if files.is_empty() {
-        files.extend(BUNDLES.into_iter().map(PathBuf::from).find(|file| file.is_file()));
-    }
-    files
+fn real_path(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }

@@ -4,15 +4,16 @@
 mod device_check;
 mod openssl;
 
+use std::collections::BTreeSet;
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_transcript::Map;
 use fencelab_transcript::setup::SetupTimes;
 use fencelab_wire::tls::{
-    self, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate, TlsSession,
+    self, AuthorityId, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate,
+    TlsSession,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -24,6 +25,7 @@ use super::DeviceAddress;
 use super::http::{self, HttpTransport};
 use super::recording::ReporterFactory;
 use super::web_proxy::WebRoute;
+use crate::link::TrustSource;
 
 /// The most bytes that are read at once, which is one TLS record.
 const READ_BYTES: usize = 16_384;
@@ -45,6 +47,8 @@ struct TlsDevice {
     side: DeviceSide,
     /// The kind of certificate that it has, by the client's authorities.
     certificate: ServerCertificate,
+    /// The stand-ins of those authorities.
+    signers: BTreeSet<AuthorityId>,
     /// Whether it has needed older TLS.
     is_old: bool,
 }
@@ -59,7 +63,7 @@ pub(super) async fn relay(
     mut client: TcpStream,
     device: TcpStream,
     address: &DeviceAddress,
-    (certificate, authorities): (Option<ClientCertificate>, &[PathBuf]),
+    (certificate, authorities): (Option<ClientCertificate>, &[TrustSource]),
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
@@ -71,14 +75,15 @@ pub(super) async fn relay(
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
 
     let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
-    let mut client = match accept(client, &route.names(), device.certificate, device.is_old).await {
-        Ok(client) => client,
-        Err(error) => {
-            let hint = describe_certificate(device.certificate);
-            return reporters
-                .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
-        }
-    };
+    let mut client =
+        match accept(client, &route.names(), device.certificate, &device.signers, device.is_old).await {
+            Ok(client) => client,
+            Err(error) => {
+                let hint = describe_certificate(device.certificate);
+                return reporters
+                    .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
+            }
+        };
     // Many clients check the name only after the handshake, and then leave without a word.
     if device.certificate == ServerCertificate::OtherName {
         client.plain = client.receive().await;
@@ -97,8 +102,8 @@ pub(super) async fn relay(
 fn describe_certificate(of_device: ServerCertificate) -> &'static str {
     match of_device {
         ServerCertificate::Valid => {
-            "the device's certificate is valid, but a client with its own list of authorities must also trust the \
-             certificate that --ca writes"
+            "the device's certificate is valid by one of your lists of authorities, but the client may use another. A \
+             client with a list of its own must also trust the certificate that --ca writes"
         }
         ServerCertificate::OtherName => {
             "the device's certificate is for another name than the one in --device, so the recorder's is too"
@@ -116,12 +121,13 @@ async fn accept(
     client: TcpStream,
     names: &[String],
     kind: ServerCertificate,
+    signers: &BTreeSet<AuthorityId>,
     is_old: bool,
 ) -> io::Result<TlsSide> {
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let old =
         (is_old && kind == ServerCertificate::Untrusted).then(|| tls::old::acceptor(OLD).ok()).flatten();
-    let new_session = old.map_or_else(|| tls::acceptor_for_names(&names, kind), Ok)?;
+    let new_session = old.map_or_else(|| tls::acceptor_signed_by(&names, kind, signers), Ok)?;
     let session = new_session()?;
     TlsSide::handshake(client, session).await
 }
@@ -131,7 +137,7 @@ async fn connect(
     device: TcpStream,
     address: &DeviceAddress,
     certificate: Option<ClientCertificate>,
-    authorities: &[PathBuf],
+    authorities: &[TrustSource],
 ) -> Result<TlsDevice, String> {
     let name = address.name.clone().and_then(|name| name.try_into().ok());
     let server = name.unwrap_or_else(|| address.socket.ip().into());
@@ -150,9 +156,9 @@ async fn connect(
     };
     let (why, is_old) = match modern.await {
         Ok(side) => {
-            let CheckResult { certificate, names_authority } = check.result();
+            let CheckResult { certificate, signers, names_authority } = check.result();
             if certificate == ServerCertificate::Valid || !names_authority || offer.was_asked() {
-                return Ok(TlsDevice { side: DeviceSide::Rustls(side), certificate, is_old: false });
+                return Ok(TlsDevice { side: DeviceSide::Rustls(side), certificate, signers, is_old: false });
             }
             ("the recorder needs OpenSSL to check the device's certificate".to_owned(), false)
         }
@@ -166,8 +172,8 @@ async fn connect(
     };
 
     match timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(address, authorities)).await {
-        Ok(Ok((side, certificate))) => {
-            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), certificate, is_old })
+        Ok(Ok((side, certificate, signers))) => {
+            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), certificate, signers, is_old })
         }
         Ok(Err(error)) => Err(format!("{why}, but {error}")),
         Err(_) => Err(format!("{why}, but the device did not answer")),
@@ -265,7 +271,8 @@ mod tests {
     async fn a_device_is_valid_only_by_the_authorities_of_the_client() {
         let authority = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&authority, tls::authority_certificate().unwrap()).unwrap();
-        let trusted = [authority.path().to_owned()];
+        let signers = BTreeSet::from([AuthorityId::default()]);
+        let trusted = [TrustSource { file: authority.path().to_owned(), stand_ins: vec![AuthorityId(1)] }];
         for (shown, authorities, expected) in [
             (ServerCertificate::Valid, &trusted[..], ServerCertificate::Valid),
             (ServerCertificate::Valid, &trusted[..0], ServerCertificate::Untrusted),
@@ -275,7 +282,7 @@ mod tests {
             let address: DeviceAddress = listener.local_addr().unwrap().into();
             let socket = TcpStream::connect(address.socket).await.unwrap();
             let names = ["127.0.0.1".to_owned()];
-            let far = accept(listener.accept().await.unwrap().0, &names, shown, false);
+            let far = accept(listener.accept().await.unwrap().0, &names, shown, &signers, false);
 
             let (near, _far) = tokio::join!(connect(socket, &address, None, authorities), far);
 
@@ -290,7 +297,8 @@ mod tests {
         let (accepted, _) = listener.accept().await.unwrap();
         let names = ["localhost".to_owned()];
         let address = DeviceAddress::from(listener.local_addr().unwrap());
-        let far = accept(accepted, &names, ServerCertificate::Valid, false);
+        let signers = BTreeSet::new();
+        let far = accept(accepted, &names, ServerCertificate::Valid, &signers, false);
         let (near, far) = tokio::join!(connect(socket, &address, None, &[]), far);
         let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {
             panic!("not rustls")

@@ -7,8 +7,9 @@ mod client_certificate;
 pub mod old;
 mod session;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use data_encoding::BASE64;
 use rcgen::{
@@ -21,7 +22,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme};
 
 pub use client_certificate::{CertificateOffer, ClientCertificate, ClientCertificateError};
-pub use session::{TlsAcceptor, TlsSession, acceptor, acceptor_for_names, acceptor_with, connect};
+pub use session::{
+    TlsAcceptor, TlsSession, acceptor, acceptor_for_names, acceptor_signed_by, acceptor_with, connect,
+};
 
 /// The newest version of TLS that an old device supports.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
@@ -79,15 +82,48 @@ fn new_key() -> Result<KeyPair, rcgen::Error> {
 /// A certificate authority with its key.
 type LabAuthority = CertifiedIssuer<'static, KeyPair>;
 
-static AUTHORITY: LazyLock<Result<LabAuthority, rcgen::Error>> =
-    LazyLock::new(|| new_authority("fencelab, authority of one run"));
+/// One of the authorities of this run. The default signs the certificates of devices. With further ones, the recorder
+/// can be valid for some of a client's lists of authorities, and not for the others.
+#[derive(Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd)]
+pub struct AuthorityId(pub usize);
 
-fn new_authority(common_name: &str) -> Result<LabAuthority, rcgen::Error> {
+impl AuthorityId {
+    /// Returns its certificate as PEM, for clients that verify servers.
+    ///
+    /// # Errors
+    /// No certificate can be created.
+    pub fn certificate(self) -> io::Result<String> {
+        let code = BASE64.encode(self.issuer().map_err(io::Error::other)?.der());
+        let lines = Vec::from_iter(code.as_bytes().chunks(64).map(String::from_utf8_lossy));
+        Ok(format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n")))
+    }
+
+    fn issuer(self) -> Result<Arc<LabAuthority>, rcgen::Error> {
+        static ISSUERS: Mutex<BTreeMap<AuthorityId, Arc<LabAuthority>>> = Mutex::new(BTreeMap::new());
+        let mut issuers = ISSUERS.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(issuer) = issuers.get(&self) {
+            return Ok(Arc::clone(issuer));
+        }
+        let issuer = Arc::new(CertifiedIssuer::self_signed(self.params()?, new_key()?)?);
+        issuers.insert(self, Arc::clone(&issuer));
+        Ok(issuer)
+    }
+
+    fn params(self) -> Result<CertificateParams, rcgen::Error> {
+        const NAME: &str = "fencelab, authority of one run";
+        match self.0 {
+            0 => authority_params(NAME, BasicConstraints::Constrained(0)),
+            number => authority_params(&format!("{NAME}, {number}"), BasicConstraints::Unconstrained),
+        }
+    }
+}
+
+fn authority_params(common_name: &str, limit: BasicConstraints) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = name(common_name);
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.is_ca = IsCa::Ca(limit);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    CertifiedIssuer::self_signed(params, new_key()?)
+    Ok(params)
 }
 
 fn name(text: &str) -> DistinguishedName {
@@ -96,19 +132,12 @@ fn name(text: &str) -> DistinguishedName {
     name
 }
 
-fn authority() -> io::Result<&'static LabAuthority> {
-    AUTHORITY.as_ref().map_err(io::Error::other)
-}
-
-/// Returns the certificate of this run's authority as PEM, for clients that verify servers.
+/// Returns the certificate of this run's default authority as PEM, for clients that verify servers.
 ///
 /// # Errors
 /// No certificate can be created.
 pub fn authority_certificate() -> io::Result<String> {
-    let code = BASE64.encode(authority()?.der());
-    let lines: Vec<String> =
-        code.as_bytes().chunks(64).map(|line| String::from_utf8_lossy(line).into_owned()).collect();
-    Ok(format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n")))
+    AuthorityId::default().certificate()
 }
 
 /// Returns the contents of a device's certificate.
@@ -127,24 +156,45 @@ fn device_params(hosts: &[&str], kind: ServerCertificate) -> Result<CertificateP
     Ok(params)
 }
 
+/// Returns a chain that is valid for a client that trusts any of the signers. The first signs the device's certificate,
+/// and each further one signs the one before it.
+fn sign(
+    params: &CertificateParams,
+    key: &KeyPair,
+    signers: &BTreeSet<AuthorityId>,
+) -> Result<Vec<CertificateDer<'static>>, rcgen::Error> {
+    let Some(first) = signers.first() else {
+        let unknown = authority_params("fencelab, unknown authority", BasicConstraints::Constrained(0))?;
+        let unknown = CertifiedIssuer::self_signed(unknown, new_key()?)?;
+        return Ok(vec![params.signed_by(key, &unknown)?.into()]);
+    };
+
+    let mut chain = vec![params.signed_by(key, &**first.issuer()?)?.into()];
+    for (signed, signer) in signers.iter().zip(signers.iter().skip(1)) {
+        let mut params = signed.params()?;
+        params.use_authority_key_identifier_extension = true;
+        chain.push(params.signed_by(signed.issuer()?.key(), &**signer.issuer()?)?.into());
+    }
+    Ok(chain)
+}
+
 /// Returns the server configuration for a device with these names or addresses, with its own certificate.
 ///
 /// # Errors
 /// No certificate can be created.
-fn server(hosts: &[&str], kind: ServerCertificate) -> io::Result<Arc<ServerConfig>> {
+fn server(
+    hosts: &[&str],
+    kind: ServerCertificate,
+    signers: &BTreeSet<AuthorityId>,
+) -> io::Result<Arc<ServerConfig>> {
     let params = device_params(hosts, kind).map_err(io::Error::other)?;
     let key = new_key().map_err(io::Error::other)?;
-    let certificate = if kind == ServerCertificate::Untrusted {
-        new_authority("fencelab, unknown authority").and_then(|unknown| params.signed_by(&key, &unknown))
-    } else {
-        params.signed_by(&key, authority()?)
-    };
-    let certificate = certificate.map_err(io::Error::other)?;
+    let signers = if kind == ServerCertificate::Untrusted { &BTreeSet::new() } else { signers };
+    let chain = sign(&params, &key, signers).map_err(io::Error::other)?;
     let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-    let config =
-        ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().and_then(
-            |builder| builder.with_no_client_auth().with_single_cert(vec![certificate.der().clone()], key),
-        );
+    let config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
     config.map(Arc::new).map_err(io::Error::other)
 }
 
@@ -208,7 +258,7 @@ mod tests {
 
     #[test]
     fn the_authority_signs_with_p256() {
-        assert_eq!(authority().unwrap().key().algorithm(), &PKCS_ECDSA_P256_SHA256);
+        assert_eq!(AuthorityId::default().issuer().unwrap().key().algorithm(), &PKCS_ECDSA_P256_SHA256);
     }
 
     #[test]

@@ -2,10 +2,10 @@
 //!
 //! The client then gets a certificate with the same flaw, and decides by itself. So `curl -k` still works.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use fencelab_wire::tls::{self, ServerCertificate};
+use fencelab_wire::tls::{self, AuthorityId, ServerCertificate};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -14,59 +14,80 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
+use crate::link::TrustSource;
+
 /// The verifier for one connection.
 #[derive(Debug)]
 pub(super) struct DeviceCheck {
-    roots: RootCertStore,
-    /// The certificates of those authorities. One of them may be the device's own.
-    certificates: Vec<CertificateDer<'static>>,
+    lists: Vec<AuthorityList>,
     algorithms: WebPkiSupportedAlgorithms,
     result: Mutex<CheckResult>,
 }
 
+/// The content of one [`TrustSource`].
+#[derive(Debug)]
+struct AuthorityList {
+    roots: RootCertStore,
+    /// The certificates of those authorities. One of them may be the device's own.
+    certificates: Vec<CertificateDer<'static>>,
+    stand_ins: Vec<AuthorityId>,
+}
+
 /// What a handshake has shown.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct CheckResult {
     /// The kind of certificate that the device has.
     pub(super) certificate: ServerCertificate,
+    /// The stand-ins of each list by which it has that kind.
+    pub(super) signers: BTreeSet<AuthorityId>,
     /// Whether its chain names a trusted authority. OpenSSL may then accept what rustls does not, such as a
     /// certificate of version 1, or one that has its name only in the subject.
     pub(super) names_authority: bool,
 }
 
-impl DeviceCheck {
-    /// A file that cannot be read adds no authority.
-    pub(super) fn new(authorities: &[PathBuf]) -> Arc<Self> {
-        let mut roots = RootCertStore::empty();
+impl AuthorityList {
+    /// A file that cannot be read has no authority.
+    fn read(source: &TrustSource) -> Self {
         let certificates =
-            Vec::from_iter(authorities.iter().flat_map(CertificateDer::pem_file_iter).flatten().flatten());
+            Vec::from_iter(CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten());
+        let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().cloned());
-        let result = CheckResult { certificate: ServerCertificate::Untrusted, names_authority: false };
+        Self { roots, certificates, stand_ins: source.stand_ins.clone() }
+    }
+}
+
+impl DeviceCheck {
+    pub(super) fn new(sources: &[TrustSource]) -> Arc<Self> {
+        let result = CheckResult {
+            certificate: ServerCertificate::Untrusted,
+            signers: BTreeSet::new(),
+            names_authority: false,
+        };
         Arc::new(Self {
-            roots,
-            certificates,
+            lists: sources.iter().map(AuthorityList::read).collect(),
             algorithms: tls::provider().signature_verification_algorithms,
             result: result.into(),
         })
     }
 
     pub(super) fn result(&self) -> CheckResult {
-        *self.result.lock().unwrap_or_else(PoisonError::into_inner)
+        self.result.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn judge(
         &self,
+        list: &AuthorityList,
         chain: (&CertificateDer<'_>, &[CertificateDer<'_>]),
         name: &ServerName<'_>,
         now: UnixTime,
     ) -> ServerCertificate {
         let Ok(leaf) = ParsedCertificate::try_from(chain.0) else { return ServerCertificate::Untrusted };
-        match verify_server_cert_signed_by_trust_anchor(&leaf, &self.roots, chain.1, now, self.algorithms.all)
+        match verify_server_cert_signed_by_trust_anchor(&leaf, &list.roots, chain.1, now, self.algorithms.all)
         {
             Ok(()) => {}
             // The dates are checked before these, and a certificate that the user has pinned needs no issuer.
             Err(Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::Other(_)))
-                if self.certificates.contains(&chain.0.clone().into_owned()) => {}
+                if list.certificates.contains(&chain.0.clone().into_owned()) => {}
             Err(_) => return ServerCertificate::Untrusted,
         }
         verify_server_name(&leaf, name).map_or(ServerCertificate::OtherName, |()| ServerCertificate::Valid)
@@ -91,17 +112,25 @@ impl ServerCertVerifier for DeviceCheck {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let mut subjects =
-            self.roots.roots.iter().map(|root| &*root.subject).filter(|subject| !subject.is_empty());
+        let roots = self.lists.iter().flat_map(|list| &list.roots.roots);
+        let mut subjects = roots.map(|root| &*root.subject).filter(|subject| !subject.is_empty());
         let names_authority = subjects.any(|subject| {
             others
                 .iter()
                 .chain([leaf])
                 .any(|certificate| memchr::memmem::find(certificate, subject).is_some())
         });
-        let certificate = self.judge((leaf, others), name, now);
+        let (mut certificate, mut signers) = (ServerCertificate::Untrusted, BTreeSet::new());
+        for list in &self.lists {
+            // The name does not depend on the list, so all lists that trust the device agree on the kind.
+            let kind = self.judge(list, (leaf, others), name, now);
+            if kind != ServerCertificate::Untrusted {
+                certificate = kind;
+                signers.extend(&list.stand_ins);
+            }
+        }
         *self.result.lock().unwrap_or_else(PoisonError::into_inner) =
-            CheckResult { certificate, names_authority };
+            CheckResult { certificate, signers, names_authority };
         Ok(ServerCertVerified::assertion())
     }
 

@@ -2,19 +2,20 @@
 //!
 //! A program needs nothing at build time, unlike the library, and fencelab still starts on a machine without it.
 
-use std::io::{self, Write};
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use fencelab_wire::tls::ServerCertificate;
-use tempfile::NamedTempFile;
+use fencelab_wire::tls::{AuthorityId, ServerCertificate};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 
 use super::super::DeviceAddress;
 use super::super::http::HttpTransport;
 use super::READ_BYTES;
+use crate::link::TrustSource;
 
 /// With `-brief`, only the device's bytes go to standard output. The others allow all that OpenSSL has.
 const OPTIONS: &str = "s_client -brief -nocommands -min_protocol TLSv1 -cipher ALL:@SECLEVEL=0 -legacy_server_connect \
@@ -42,16 +43,33 @@ pub(super) struct OpensslSide {
 }
 
 impl OpensslSide {
-    /// Completes a handshake, and returns the kind of certificate that the device has.
+    /// Returns a connection, the kind of certificate that the device has, and the stand-ins of the first source that
+    /// trusts the device. The program checks a connection with only one file, so each source needs a handshake.
     pub(super) async fn connect(
         address: &DeviceAddress,
-        authorities: &[PathBuf],
+        sources: &[TrustSource],
+    ) -> Result<(Self, ServerCertificate, BTreeSet<AuthorityId>), OpensslError> {
+        let mut sources =
+            Vec::from_iter(sources.iter().filter(|source| has_certificate(&source.file))).into_iter();
+        loop {
+            let source = sources.next();
+            let file = source.map(|it| it.file.as_path());
+            let (mut side, kind) = Self::handshake(address, file).await?;
+            if kind != ServerCertificate::Untrusted || sources.as_slice().is_empty() {
+                return Ok((side, kind, source.iter().flat_map(|it| &it.stand_ins).copied().collect()));
+            }
+            side.finish().await;
+        }
+    }
+
+    async fn handshake(
+        address: &DeviceAddress,
+        bundle: Option<&Path>,
     ) -> Result<(Self, ServerCertificate), OpensslError> {
-        let bundle = join(authorities)?;
         let mut command = Command::new("openssl");
         command.args(OPTIONS.split(' ')).arg("-connect").arg(address.socket.to_string());
-        match &bundle {
-            Some(bundle) => command.arg("-CAfile").arg(bundle.path()),
+        match bundle {
+            Some(bundle) => command.arg("-CAfile").arg(bundle),
             None => command.arg("-no-CAfile"),
         };
         let ip = address.socket.ip().to_string();
@@ -78,16 +96,8 @@ impl OpensslSide {
     }
 }
 
-/// Returns one file with all authorities, unless there are none.
-fn join(authorities: &[PathBuf]) -> io::Result<Option<NamedTempFile>> {
-    let texts = authorities.iter().flat_map(std::fs::read_to_string);
-    let text = Vec::from_iter(texts.filter(|text| text.contains("CERTIFICATE-----"))).join("\n");
-    if text.is_empty() {
-        return Ok(None);
-    }
-    let mut file = NamedTempFile::new()?;
-    file.write_all(text.as_bytes())?;
-    Ok(Some(file))
+fn has_certificate(file: &Path) -> bool {
+    std::fs::read_to_string(file).is_ok_and(|text| text.contains("CERTIFICATE-----"))
 }
 
 /// Returns the lines that the program prints up to the result of its verification.

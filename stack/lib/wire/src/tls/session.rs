@@ -1,5 +1,6 @@
 //! One end of a TLS connection without I/O, whichever library encrypts.
 
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::sync::Arc;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
 
-use super::ServerCertificate;
+use super::{AuthorityId, ServerCertificate};
 
 /// One end of a TLS connection. After each call, even one that fails, [`output`](Self::output) may have bytes
 /// for the peer.
@@ -58,7 +59,19 @@ pub fn acceptor_with(address: IpAddr, certificate: ServerCertificate) -> io::Res
 /// # Errors
 /// No certificate can be made.
 pub fn acceptor_for_names(hosts: &[&str], certificate: ServerCertificate) -> io::Result<TlsAcceptor> {
-    let config = super::server(hosts, certificate)?;
+    acceptor_signed_by(hosts, certificate, &[AuthorityId::default()].into())
+}
+
+/// Like [`acceptor_for_names`], for clients that trust one of these authorities.
+///
+/// # Errors
+/// No certificate can be made.
+pub fn acceptor_signed_by(
+    hosts: &[&str],
+    certificate: ServerCertificate,
+    signers: &BTreeSet<AuthorityId>,
+) -> io::Result<TlsAcceptor> {
+    let config = super::server(hosts, certificate, signers)?;
     Ok(Box::new(move || session(ServerConnection::new(Arc::clone(&config)))))
 }
 
