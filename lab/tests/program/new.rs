@@ -1,6 +1,7 @@
 //! `fencelab new`, with an emulated strip as the real device. Its timeline shows what was really switched.
 
 mod calls;
+mod further_plugs;
 mod harmless;
 mod proofs;
 mod replays;

@@ -39,6 +39,7 @@ pub(crate) mod definition;
 mod disk_access;
 mod false_on;
 mod findings;
+pub mod further_plugs;
 mod health;
 mod judge;
 pub(crate) mod origin;

@@ -86,6 +86,9 @@ pub struct ReplayOutcome {
     /// All requests but those of the login, if the replay [takes another plug](crate::ReplayFace::for_other_plug).
     #[serde(skip)]
     pub sent: Vec<SentRequest>,
+    /// The recorded power commands that have not come.
+    #[serde(skip)]
+    pub missing_commands: Vec<String>,
 }
 
 /// A request to a replay that takes another plug.

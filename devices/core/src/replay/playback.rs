@@ -437,6 +437,8 @@ impl Playback {
         // It is chance whether a goodbye arrives that nobody waits for.
         let awaited = self.unplayed().filter(|index| requests[*index].took.is_some());
         outcome.skipped = awaited.filter(|index| !self.purpose(*index).is_fixed()).count();
+        let missing = self.unplayed().filter(|index| self.purpose(*index) == Purpose::Command);
+        outcome.missing_commands = missing.map(|index| requests[index].content.clone()).collect();
 
         // A client that never got in, or got an invented error, had no chance to send the rest.
         if outcome.answered > 0

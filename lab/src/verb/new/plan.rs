@@ -231,7 +231,9 @@ impl RecordingPlan {
             && plug_trial::is_harmless()
             && self.rounds.contains(&Round::Switch(plug.clone()))
         {
-            eprintln!("  ask for the status of a second plug, which is never switched");
+            eprintln!(
+                "  ask for the status of a second plug, which is never switched, and of any other that a command names"
+            );
         }
 
         print_left_out(agent);

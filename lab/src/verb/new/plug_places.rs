@@ -45,7 +45,7 @@ impl PlugPlaces {
         !words.is_empty() && words.is_subset(&known)
     }
 
-    fn words_in(&self, request: &SentRequest) -> BTreeSet<&str> {
+    pub(super) fn words_in(&self, request: &SentRequest) -> BTreeSet<&str> {
         let places =
             self.0.iter().filter(|it| it.request_length == request.words.len() && it.stands_in(request));
         places.map(|it| it.word.as_str()).collect()

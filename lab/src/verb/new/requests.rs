@@ -16,7 +16,7 @@ const QUOTED_CHARS: usize = 200;
 /// One request of an agent.
 #[derive(Clone, Debug)]
 pub(super) struct SentRequest {
-    text: String,
+    pub(super) text: String,
     pub(super) words: Vec<String>,
     /// All of it but its numbers, with header fields and signs. A command may stand in those alone.
     shape: String,

@@ -2,6 +2,7 @@
 
 mod aim;
 mod first_status;
+mod further_plugs;
 mod restoring;
 mod second_plug;
 mod witness;
@@ -469,7 +470,9 @@ impl Session<'_> {
         if plug == self.plan.first_plug() {
             self.check_doubtful_plug(plug)?;
         }
+        let companions = self.find_companions(plug, &away, first.opposite());
         let back = self.switch(plug, first)?;
+        self.check_companions(plug, &companions, first)?;
         let (off, on) = if first == Power::On { (away, back) } else { (back, away) };
         self.check_commands(plug, &off, &on)
     }

@@ -15,7 +15,7 @@ impl Site {
         site
     }
 
-    fn set_power(&self, plug: u8, power: &str) {
+    pub(super) fn set_power(&self, plug: u8, power: &str) {
         ask(
             &self.control,
             "PUT",

@@ -83,6 +83,13 @@ impl PlugCalls<'_> {
         self.judge_command(&places)
     }
 
+    /// Returns whether the second plug got a power command, and only those that the recorded plug gets.
+    pub(crate) fn has_same_commands(&self) -> bool {
+        let mut commands =
+            with_counterparts(self.second).filter(|(_, recorded)| recorded.is_command).peekable();
+        commands.peek().is_some() && commands.all(|(request, _)| has(self.own, request))
+    }
+
     /// Finds a request for the recorded plug that has something else in the place of that plug.
     fn find_shifted(&self, places: &PlugPlaces) -> Option<(&SentRequest, &Counterpart)> {
         // An agent may read further plugs beside its own.
@@ -236,7 +243,7 @@ fn differs_only_in_place(request: &SentRequest, recorded: &Counterpart, places: 
         .is_some_and(|place| differences(&request.words, &recorded.words).is_subset(place))
 }
 
-fn quote(text: &str) -> String {
+pub(crate) fn quote(text: &str) -> String {
     text.chars().take(MAX_QUOTED_CHARS).collect()
 }
 

@@ -212,7 +212,7 @@ pub struct CaseCoverage {
     /// The plug whose machine the user has seen lose power while its draft was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witnessed_plug: Option<String>,
-    /// The only plug of its draft, if the real device may have more.
+    /// The only plug of its draft, if the real device may have more, or the only one whose switching is no guess.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only_plug: Option<String>,
     /// A further plug for which the agent's `off` was seen to send another command than the recorded one.

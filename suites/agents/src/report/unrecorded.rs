@@ -67,8 +67,10 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         coverage.left_out_faults.extend(pair.spec.left_out_faults().into_iter().map(str::to_owned));
         coverage.witnessed_plug = only_plug::witnessed_plug(&pair.spec);
         // A user's own command is for one plug anyway.
-        coverage.only_plug =
-            only_plug::of_draft(&pair.spec).filter(|_| coverage.promise.is_none()).map(str::to_owned);
+        coverage.only_plug = only_plug::of_draft(&pair.spec)
+            .filter(|_| coverage.promise.is_none())
+            .map(str::to_owned)
+            .or(coverage.only_plug.take());
         coverage.plugs_by = pair.spec.plant.naming.given.as_ref().map(|names| names.column.clone());
 
         let mut answers = Vec::new();

@@ -453,6 +453,7 @@ impl ConformanceResults {
                 self.coverage.second_plug = Some(plug);
                 self.coverage.record(plug_trial::case_key(), BrokenChecks::new());
             }
+            Some(TrialResult::Unproved(plug)) => self.coverage.only_plug = Some(plug),
             Some(TrialResult::Broken(finding)) => self.add_plug_finding(plug_trial::case_key(), *finding),
         }
     }

@@ -247,6 +247,9 @@ impl DraftChooser<'_> {
             Err(flaw) => (flaw, None),
             Ok(chosen) => match self.find_doubt(&chosen.learned) {
                 None => return Ok(chosen),
+                Some(TemplateFlaw::Fails(_)) if self.trials.alone_shows_fixed_plug(&chosen.learned) => {
+                    return Ok(chosen);
+                }
                 Some(flaw) => (flaw, Some(chosen)),
             },
         };

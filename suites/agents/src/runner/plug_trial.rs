@@ -14,7 +14,8 @@ use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEv
 use super::regression::replay::JobLoader;
 use super::regression::{RecordedAction, ReplayJob, SecondPlug, TRIAL, find_recorded_actions};
 use crate::AgentVariables;
-use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces, differences};
+use crate::check::further_plugs;
+use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces, differences, quote};
 use crate::execution::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
@@ -41,6 +42,9 @@ pub const SECOND_PLUG: &str = "second-plug";
 pub(super) enum TrialResult {
     /// The `off` of the agent names this plug where it names the recorded one.
     Follows(String),
+    /// The `off` of the agent sends the same command for both plugs. Only the one named here was ever switched, so
+    /// it is a guess that an earlier request chooses the plug.
+    Unproved(String),
     Broken(Box<Finding>),
 }
 
@@ -57,26 +61,46 @@ pub(super) fn run(
     pair: &TestPair,
     processes: Option<&ProcessEnvironment>,
 ) -> Option<TrialResult> {
-    let name = only_plug::second_plug(&pair.spec)?;
+    run_for(plan, pair, processes, &only_plug::second_plug(&pair.spec)?)
+}
+
+/// Like [`run`], for this second plug.
+pub(super) fn run_for(
+    plan: &Plan,
+    pair: &TestPair,
+    processes: Option<&ProcessEnvironment>,
+    name: &str,
+) -> Option<TrialResult> {
     // A replay does not name the recordings of other plugs as its evidence.
     let files = pair.spec.folder.names().into_iter().filter(|file| file.ends_with(".jsonl"));
     let transcripts = files.filter_map(|file| Some((pair.spec.folder.transcript(&file).ok()?, file)));
     let recorded =
         transcripts.flat_map(|(transcript, file)| RecordedAction::all_in(&file, &transcript, &pair.spec));
-    let trial = PlugTrial { plan, processes, second: second_plug(&name, recorded) };
+    let trial = PlugTrial { plan, processes, second: second_plug(name, recorded) };
 
-    let mut follows = false;
-    for recorded in compared_actions(find_recorded_actions(plan, pair).ok()?, &name) {
+    let actions = find_recorded_actions(plan, pair).ok()?;
+    let was_switched =
+        actions.iter().any(|it| it.action.final_power().is_some() && it.plug.as_deref() == Some(name));
+    let mut result = None;
+    for recorded in compared_actions(actions, name) {
         let job = ReplayJob::new(&pair.spec, &pair.subject, recorded);
         let Some(calls) = trial.play(&job) else { continue };
+        if let Some(what) = calls.describe_added_plug() {
+            return Some(broken(&job, &calls.own, &what));
+        }
+
+        let is_off = job.recorded.action.final_power() == Some(Power::Off);
         match calls.judge() {
-            PlugEvidence::Follows => follows |= job.recorded.action.final_power() == Some(Power::Off),
+            PlugEvidence::Follows if is_off => result = Some(TrialResult::Follows(name.to_owned())),
             PlugEvidence::Shifted(what) => return Some(broken(&job, &calls.own, &what)),
             PlugEvidence::Fixed(what) => return Some(broken(&job, &calls.second, &what)),
-            PlugEvidence::Unknown => {}
+            PlugEvidence::Unknown if is_off && !was_switched && calls.has_same_commands() => {
+                result.get_or_insert(TrialResult::Unproved(calls.own.0.plug));
+            }
+            PlugEvidence::Follows | PlugEvidence::Unknown => {}
         }
     }
-    follows.then_some(TrialResult::Follows(name))
+    result
 }
 
 /// Returns the dialogues of each recorded `off` and `on` with a replay: for its own plug, and then for a second one.
@@ -168,6 +192,28 @@ impl PlugTrial<'_> {
 }
 
 impl PlayedCalls {
+    /// Describes a request that is a recorded command with a further plug, unless the earlier version sends one too.
+    fn describe_added_plug(&self) -> Option<String> {
+        let (case, played) = &self.own;
+        let describe = |played: &PlayedCase| {
+            let replay = played.run.device.as_ref()?.replay.as_ref()?;
+            replay.sent.iter().filter(|request| request.is_unrecorded).find_map(|request| {
+                let mut commands = replay.missing_commands.iter();
+                let other =
+                    commands.find_map(|it| further_plugs::find_added(&request.text, it, &case.plug))?;
+                Some(format!(
+                    "sent `{}`, which adds plug {other} to the recorded command",
+                    quote(&request.text)
+                ))
+            })
+        };
+        describe(played).filter(|_| earlier_version(played).and_then(describe).is_none())
+    }
+
+    fn has_same_commands(&self) -> bool {
+        self.of_version(|played| Some(played)).is_some_and(|calls| calls.has_same_commands())
+    }
+
     /// In a comparison, a wrong plug counts only if the earlier version has none.
     fn judge(&self) -> PlugEvidence {
         let mut earlier_places = PlugPlaces::new();
@@ -184,7 +230,12 @@ impl PlayedCalls {
         let ((own_case, own), (second_case, second)) = (&self.own, &self.second);
         let again = self.again.as_ref().unwrap_or(own);
         let [own, again, second] = [&version(own)?.run, &version(again)?.run, &version(second)?.run];
-        let differing = |other: &AgentRun| differences(&all_words(own), &all_words(other));
+        // A call that waits in vain goes on for longer, and its further polls say nothing about its plug.
+        let differing = |other: &AgentRun| {
+            let (own, other) = (all_words(own), all_words(other));
+            let length = own.len().min(other.len());
+            differences(&own[..length], &other[..length])
+        };
         Some(PlugCalls {
             plug: &own_case.plug,
             second_plug: &second_case.plug,

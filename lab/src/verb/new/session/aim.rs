@@ -117,6 +117,7 @@ impl Session<'_> {
     ) -> Result<(), VerbError> {
         let places = self.find_plug_places(plug)?;
         let commands = [self.status_requests.commands(off, on), self.status_requests.commands(on, off)];
+        self.check_surplus_plugs(plug, &commands, &places)?;
         let ids = if plug == self.plan.first_plug() { self.status_requests.ids() } else { &[] };
         self.commands.insert(plug.to_owned(), PlugCommands::new(plug, ids, commands, &places));
 

@@ -16,6 +16,7 @@ use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::run::{AgentExit, AgentRun};
+use crate::runner::plug_trial::TrialResult;
 use crate::runner::regression::find_recorded_actions;
 use crate::runner::{draft_proof, plug_naming, plug_trial};
 use crate::search::executors;
@@ -96,6 +97,18 @@ impl AgentTrials {
         }
         let has_worked = run.exit.is_success() && run.target.changes.len() == 1;
         (!has_worked).then(|| format!("`off` of plug {plug} does not work there"))
+    }
+
+    /// Returns whether `off` for the second plug switches the recorded plug of a template, while the recordings neither
+    /// confirm nor refute that. A replay would then drop the finding.
+    pub(super) fn alone_shows_fixed_plug(&self, template: &LearnedDevice) -> bool {
+        let (Some(second), Some(pair)) = (&self.second_plug, self.pair_of_draft(template)) else {
+            return false;
+        };
+        let result = plug_trial::run_for(&self.plan, &pair, Some(&self.processes), second);
+        let Some(TrialResult::Unproved(recorded)) = result else { return false };
+        self.switch_off(template, second)
+            .is_some_and(|run| run.target.changes.iter().any(|it| it.plug == recorded))
     }
 
     fn switch_off(&self, learned: &LearnedDevice, plug: &str) -> Option<AgentRun> {
