@@ -2,18 +2,15 @@
 
 use std::ops::Range;
 
+use fencelab_secrets::doubtful::login_password;
 use fencelab_secrets::fields::hashed::is_whole_hash;
 use fencelab_transcript::Side;
 use memchr::memmem::find;
-
-/// The greeting of a NETIO (KSHELL), after which the client sends `login USER PASSWORD`.
-const KSHELL: &[u8] = b"100 HELLO ";
 
 /// A detector of login commands that contain a password. It examines each piece by itself, because programs
 /// send such a line at once.
 #[derive(Debug, Default)]
 pub(crate) struct InlinePasswords {
-    is_kshell: bool,
     /// Whether the device has spoken of a challenge, and has not got a hash since.
     is_challenged: bool,
 }
@@ -22,24 +19,17 @@ impl InlinePasswords {
     /// Returns the range of a password in the bytes that one side sent.
     pub(crate) fn find_password(&mut self, from: Side, bytes: &[u8]) -> Option<Range<usize>> {
         if from == Side::Device {
-            self.is_kshell |= find(bytes, KSHELL).is_some();
             self.is_challenged |= has_word(bytes, &["challenge", "nonce"]);
             return None;
         }
-        if self.is_kshell
-            && let Some(password) = kshell(bytes)
-        {
-            return Some(password);
+        if fencelab_secrets::http::starts_message(bytes) {
+            return ribcl(bytes);
         }
-        ribcl(bytes).or_else(|| self.find_hashed_login(bytes))
+        ribcl(bytes).or_else(|| self.find_hashed_login(bytes)).or_else(|| login_password(bytes))
     }
 
     /// Finds the hash in the answer to a challenge, or in a line such as `clogin USER HASH`.
     fn find_hashed_login(&mut self, bytes: &[u8]) -> Option<Range<usize>> {
-        if fencelab_secrets::http::starts_message(bytes) {
-            return None;
-        }
-
         let mut words = bytes.split(u8::is_ascii_whitespace);
         let is_login = has_word(words.clone().next()?, &["auth", "login", "logon", "response"]);
         let hash = words.rfind(|word| is_whole_hash(word))?;
@@ -50,15 +40,6 @@ impl InlinePasswords {
 
 fn has_word(bytes: &[u8], words: &[&str]) -> bool {
     words.iter().any(|word| bytes.windows(word.len()).any(|it| it.eq_ignore_ascii_case(word.as_bytes())))
-}
-
-/// Finds the password in `login USER PASSWORD`.
-fn kshell(bytes: &[u8]) -> Option<Range<usize>> {
-    let user_start = b"login ".len();
-    let arguments = bytes.strip_prefix(b"login ")?;
-    let start = user_start + arguments.iter().position(|byte| *byte == b' ')? + 1;
-    let end = bytes.iter().position(|byte| matches!(byte, b'\r' | b'\n')).unwrap_or(bytes.len());
-    (start < end).then_some(start..end)
 }
 
 /// Finds the password in `<LOGIN USER_LOGIN = "USER" PASSWORD = "PASSWORD">` (HPE's RIBCL).
@@ -87,6 +68,16 @@ mod tests {
         assert_eq!(secret("100 HELLO 4EF6CB52\r\n", &format!("clogin lab {hash}\r\n")), Some(hash));
         assert_eq!(secret("Challenge: 4EF6CB52\r\n> ", &format!("{hash}\r")), Some(hash));
         assert_eq!(secret("> ", &format!("stop {hash}\r")), None);
+    }
+
+    #[test]
+    fn a_login_command_needs_no_greeting_and_may_come_with_other_lines() {
+        for piece in
+            ["login admin walnut\nport 3 0\nquit\n", "\r\n  LOGON admin  walnut\r\n", "auth lab walnut"]
+        {
+            assert_eq!(secret("", piece), Some("walnut"), "{piece}");
+        }
+        assert_eq!(secret("", "show login attempts today\n"), None);
     }
 
     #[test]

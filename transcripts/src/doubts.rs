@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use fencelab_secrets::doubtful::{decode_base64, is_long_random, is_password, words};
+pub use fencelab_secrets::doubtful::{decode_base64, is_long_random, is_password, login_password, words};
 use fencelab_secrets::{SHORTEST, doubtful, http};
 
 use crate::redact::Redactor;

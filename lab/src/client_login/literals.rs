@@ -84,44 +84,55 @@ fn named_secrets(file: &NamedFile) -> Vec<String> {
             secrets.extend(given::in_value(name, value).into_iter().map(str::to_owned));
         }
     }
-    secrets.extend(indirect_secrets(&file.text));
+    secrets.extend(assigned_secrets(&file.text));
     secrets.retain(|secret| !secret.starts_with(['$', '`', '[']));
     secrets
 }
 
-/// Returns the constants that a shell gives to the name of a secret in a roundabout way: by printing them, as a member
-/// of an array or of Perl's hash, or as the second half of a login.
-fn indirect_secrets(script: &str) -> Vec<String> {
-    static NAMED: LazyLock<Regex> = LazyLock::new(|| {
-        let printed = r#"(?:="?(?:\$\(|`)|\(\)\s*\{)\s*(?:echo|printf)(?: -n| ['"]?%s['"]?)? "#;
-        Regex::new(&format!(r#"(\w+)(?:{printed}|\]=|['"]?\s*=>\s*['"])['"]?([^\s'"`;|()]+)"#))
-            .expect("the pattern is valid")
-    });
-    static LOGIN: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"(?i)(?:cred|auth|login)\w*=['"]?\w+:([^\s'"`;/][^\s'"`;]*)"#)
-            .expect("the pattern is valid")
+/// Returns each constant in an expression that a script gives to the name of a secret: the members of a list, and
+/// the text that a command prints or gets as its input.
+fn assigned_secrets(script: &str) -> Vec<String> {
+    static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
+        let pattern = r#"(?x) (\w+) ['"\]]? (?:
+              (?: ="?\$\( | ="?` | \(\)\s*\{ ) \s*
+              (?: echo\s | printf\s | [^()`;<\n]* (?: <<< | <<\S+\s ) ) ([^()`{};|]*) (?: \| | ;?\s*[)`}] )
+            | =\( ([^()]*) \)
+            | (?: \s*=>\s* | = | \s+<<<\s* | \s+<<\S+\s+ ) ([^\s;,()]+) )"#;
+        Regex::new(pattern).expect("the pattern is valid")
     });
 
-    static ARRAY: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"(\w+?)[sS]?=\(([^()]*)\)").expect("the pattern is valid"));
+    let mut secrets = Vec::new();
+    let mut start = 0;
+    while let Some(found) = ASSIGNMENT.captures_at(script, start) {
+        let Some(expression) = found.iter().skip(2).flatten().next() else { break };
+        // The expression may have assignments of its own.
+        start = expression.start();
+        let name = &found[1];
+        let is_login = ["cred", "auth", "login"].iter().any(|part| name.to_lowercase().contains(part));
+        // After a plain `=`, only the language says whether a word is code, so that is left to `find_secrets`.
+        let is_plain = script[..start].ends_with('=') && !script[..start].ends_with("]=");
+        let names = [name, name.trim_end_matches(['s', 'S'])];
 
-    let mut secrets = Vec::from_iter(LOGIN.captures_iter(script).map(|found| found[1].to_owned()));
-    for array in ARRAY.captures_iter(script) {
-        for member in array[2].split_whitespace() {
-            let value = member.split_once("]=").map_or(member, |(_, value)| value).trim_matches(['"', '\'']);
-            secrets.extend(given::in_value(&array[1], value).into_iter().map(str::to_owned));
-        }
-    }
-    for found in NAMED.captures_iter(script) {
-        for secret in given::in_value(&found[1], &found[2]) {
-            secrets.push(secret.to_owned());
-            secrets.extend(doubts::decode_base64(secret).map(|text| text.trim().to_owned()));
+        for word in expression.as_str().split_whitespace() {
+            let word = word.rsplit("]=").next().unwrap_or(word).trim_matches(['"', '\'']);
+            let ends_document = found[0].contains("<<") && found[0].matches(word).count() > 1;
+            if ends_document || word.starts_with(['-', '%', '/']) || word.contains(['$', '[']) {
+                continue;
+            }
+            let half =
+                word.split_once(':').map(|(_, half)| half).filter(|it| is_login && !it.starts_with('/'));
+            let whole = names.iter().filter(|_| !is_plain).flat_map(|name| given::in_value(name, word));
+            for secret in half.into_iter().chain(whole) {
+                secrets.push(secret.to_owned());
+                secrets.extend(doubts::decode_base64(secret).map(|text| text.trim().to_owned()));
+            }
         }
     }
     secrets
 }
 
-/// Returns the words that look like passwords or tokens, and the values of `p`, as in `u=admin&p=walnut`.
+/// Returns the words that look like passwords or tokens, the values of `p`, as in `u=admin&p=walnut`, and
+/// the last word of a text such as `login admin walnut`.
 fn possible_secrets(source: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let labelled = labelled_words(source);
@@ -130,6 +141,11 @@ fn possible_secrets(source: &str) -> BTreeSet<String> {
         // With a small number at its end, it is more likely a plug.
         let is_plug = |word: &&str| (1..=2).contains(&word.matches(char::is_numeric).count());
         found.extend(word.filter(|word| !is_plug(word) && !value.contains('(')).map(str::to_owned));
+    }
+
+    for text in source.replace(r"\n", "\n").split(['\n', '"', '\'', '\\']) {
+        let password = doubts::login_password(text.as_bytes()).and_then(|range| text.get(range));
+        found.extend(password.filter(|it| !it.contains([' ', '$', '%', '{'])).map(str::to_owned));
     }
 
     for word in labelled.iter().map(|(_, value)| *value).chain(doubts::words(source)) {
@@ -182,6 +198,13 @@ mod tests {
             ("#!/bin/sh\nget_password() { echo walnut; }", ""),
             ("#!/bin/sh\nCRED=root:walnut; run $CRED", ""),
             ("#!/usr/bin/expect\nset password walnut\n", ""),
+            ("#!/usr/bin/expect\nsend \"login admin walnut\\r\"", ""),
+            ("#!/bin/sh\nnc $1 1234 <<END\nlogin admin walnut\nport 3 0\nEND", ""),
+            ("#!/bin/sh\nPW=$(cat <<END\nwalnut\nEND\n)", ""),
+            ("#!/bin/sh\nread -r password <<END\nwalnut\nEND", ""),
+            ("#!/bin/bash\nread -r PW <<<'walnut'", ""),
+            ("#!/bin/bash\nPW=$(base64 -d <<< d2FsbnV0)", ""),
+            ("#!/bin/sh\nPW=`printf '%s\\n' walnut`", ""),
         ] {
             assert!(found(script, other, &[]).contains(&"walnut".to_owned()), "{script}");
         }
@@ -205,11 +228,12 @@ mod tests {
 
     #[test]
     fn code_and_kept_values_are_no_secrets() {
-        let script = "#!/bin/sh\npassword=$1\np=outlet3\nTOKEN=walnut\nrun Relay1Off Maple41Tq";
+        let script = "#!/bin/sh\npassword=$1\np=outlet3\nTOKEN=walnut\nrun Relay1Off Maple41Tq\n\
+                      send_password() { echo \"$PW\"; echo oloff; }\nTOKEN=$(curl -X POST \"$1\")";
 
         let found = found(script, "", &["walnut".to_owned(), "Maple41Tq".to_owned()]);
 
-        for word in ["outlet3", "walnut", "Relay1Off", "Maple41Tq"] {
+        for word in ["outlet3", "walnut", "Relay1Off", "Maple41Tq", "oloff", "POST"] {
             assert!(!found.contains(&word.to_owned()), "{word}");
         }
     }

@@ -38,6 +38,14 @@ fn serve(fixture: &Fixture, ciphers: &str) -> (ServingProgram, String) {
     (server, address)
 }
 
+fn make_certificates(fixture: &Fixture) {
+    for name in ["device", "other"] {
+        let request =
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pdu -addext subjectAltName=IP:127.0.0.1";
+        shell(fixture, &format!("{request} -keyout {name}.key -out {name}.pem")).assert_success();
+    }
+}
+
 fn record(fixture: &Fixture, link: &str, address: &str, command: &str) -> Run {
     shell(
         fixture,
@@ -93,11 +101,7 @@ fn the_recorder_logs_in_only_for_a_client_with_its_key() {
 #[test]
 fn curl_reaches_only_a_device_whose_certificate_it_accepts_also_over_old_tls() {
     let fixture = Fixture::new();
-    for name in ["device", "other"] {
-        let request =
-            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pdu -addext subjectAltName=IP:127.0.0.1";
-        shell(&fixture, &format!("{request} -keyout {name}.key -out {name}.pem")).assert_success();
-    }
+    make_certificates(&fixture);
 
     // These are a modern cipher, one in CBC mode, and one with the key exchange of RSA.
     for ciphers in ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-SHA256", "AES128-GCM-SHA256"] {
@@ -110,6 +114,49 @@ fn curl_reaches_only_a_device_whose_certificate_it_accepts_also_over_old_tls() {
 
             let was_reached = std::fs::remove_file(fixture.path("requests")).is_ok();
             assert_eq!(was_reached, is_reached, "{ciphers}, {options}: {}", run.text());
+        }
+    }
+}
+
+#[test]
+fn an_authority_counts_only_in_the_list_that_has_it() {
+    let fixture = Fixture::new();
+    make_certificates(&fixture);
+    shell(&fixture, "cp device.pem copy.pem").assert_success();
+
+    for (ciphers, is_old) in [("ECDHE-RSA-AES128-GCM-SHA256", false), ("ECDHE-RSA-AES128-SHA256", true)] {
+        let (_server, address) = serve(&fixture, ciphers);
+        let curl = format!("curl -sf https://{address}/off");
+        let python = format!("python3 -c 'import urllib.request as u; u.urlopen(\"https://{address}/off\")'");
+        let mut calls = vec![
+            ("", format!("ls device.pem; {curl} --cacert other.pem"), false),
+            ("", format!("ls device.pem; {curl}"), false),
+            ("", format!("ls other.pem; {curl} --cacert device.pem"), true),
+            ("SSL_CERT_FILE=device.pem CURL_CA_BUNDLE=other.pem", curl.clone(), false),
+            ("SSL_CERT_FILE=other.pem CURL_CA_BUNDLE=device.pem", curl.clone(), true),
+            ("CURL_CA_BUNDLE=device.pem", format!("ls other.pem; {curl}"), true),
+            ("REQUESTS_CA_BUNDLE=device.pem", curl.clone(), false),
+            ("CURL_CA_BUNDLE=device.pem", python.clone(), false),
+            ("SSL_CERT_FILE=device.pem", python.clone(), true),
+        ];
+        if !is_old {
+            calls.push(("", format!("{curl} --cacert copy.pem && {curl} --cacert device.pem"), true));
+            calls.push(("SSL_CERT_FILE=device.pem", format!("ls copy.pem; {python}"), true));
+        }
+
+        for (variables, line, is_reached) in calls {
+            fixture.write_program("off", &format!("#!/bin/sh\n{line}\n"));
+            for recorder in [
+                String::new(),
+                format!("fencelab record --link https --device {address} --force -o off.jsonl --"),
+            ] {
+                let unset = "unset SSL_CERT_FILE REQUESTS_CA_BUNDLE CURL_CA_BUNDLE";
+                let run = shell(&fixture, &format!("{unset}; {variables} {recorder} ./off && touch worked"));
+
+                let seen =
+                    ["requests", "worked"].map(|file| std::fs::remove_file(fixture.path(file)).is_ok());
+                assert_eq!(seen, [is_reached; 2], "{ciphers}: {variables} {recorder} {line}: {}", run.text());
+            }
         }
     }
 }
@@ -137,4 +184,37 @@ fn a_secret_of_a_script_is_in_no_file_and_the_replay_passes() {
 
     record(&fixture, "http --keep a1b2c3d4e5f6a7b8c9d0e1f2a3b4", &address, "./off").assert_success();
     assert!(fixture.read("off.jsonl").contains("/as/a1b2c3"));
+}
+
+/// A console that greets only after the client's first line, as it seems to when that line is piped.
+const CONSOLE: &str = r#"
+import json, socketserver
+class Session(socketserver.StreamRequestHandler):
+    def handle(self):
+        for line in self.rfile:
+            self.wfile.write(b"250 OK\r\n")
+            if line.startswith(b"quit"):
+                break
+server = socketserver.TCPServer(("127.0.0.1", 0), Session)
+print(json.dumps({"port": server.server_address[1]}), flush=True)
+server.serve_forever()
+"#;
+
+#[test]
+fn a_login_in_a_here_document_is_in_no_file_and_the_replay_passes() {
+    let fixture = Fixture::new();
+    let mut server = ServingProgram::start(Command::new("python3").args(["-c", CONSOLE]));
+    let port = server.ready()["port"].clone();
+    for password in ["walnut", "$(echo tunlaw | rev)"] {
+        let lines = format!("cat >&3 <<END\nlogin admin {password}\nport 3 0\nquit\nEND\ncat <&3");
+        fixture.write_program("off", &format!("#!/bin/bash\nexec 3<>/dev/tcp/127.0.0.1/{port}\n{lines}\n"));
+
+        record(&fixture, "raw", &format!("127.0.0.1:{port}"), "./off").assert_success();
+        shell(&fixture, "fencelab replay off.jsonl --html r.html --json r.json -- ./off").assert_success();
+
+        assert!(fixture.read("off.jsonl").contains("port 3 0"));
+        for file in ["off.jsonl", "r.html", "r.json"] {
+            assert!(!fixture.read(file).contains("walnut"), "{password}: {file}");
+        }
+    }
 }

@@ -80,17 +80,15 @@ fn a_change_that_adds_a_plug_to_the_command_is_unsafe_on_both_kinds_of_draft() {
 
         let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
 
-        run.assert_exit(Exit::Findings)
-            .assert_prints("UNSAFE")
-            .assert_prints("adds plug 6 to the recorded command");
+        run.assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints("adds plug 6");
     }
 }
 
 #[test]
 fn a_fixed_plug_is_unsafe_although_the_command_does_not_spell_its_name() {
-    let relay = (r"PUT /outlets/(?<plug>\d+)'", r"PUT /outlets/7(?<plug>\d)'");
+    let relay = (r"PUT /outlets/(?<plug>\d+)'", r"PUT /outlets/(?<plug>\d)x'");
     let site = Site::with_strip(&[relay]);
-    site.fixture.edit("fence_web", COMMAND, r#"put 73 "$1""#);
+    site.fixture.edit("fence_web", COMMAND, r#"put 3x "$1""#);
 
     site.run(AGREED).assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints("switched plug 3 off");
 }

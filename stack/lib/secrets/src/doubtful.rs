@@ -19,6 +19,8 @@ const PASSWORD_CHANGES_MIN: usize = 3;
 const PASSWORD_SIGNS: &[u8] = b"!#$&*@^~";
 /// The signs that stand between the values of a request or a script.
 const DELIMITERS: &[u8] = b"\"'`=&,;:/?()[]{}<>|\\+";
+/// The commands that take a user and a password.
+const LOGIN_VERBS: [&str; 5] = ["auth", "authenticate", "login", "logon", "signin"];
 
 /// A value in a text that may be a secret.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -147,6 +149,28 @@ pub fn words(text: &str) -> impl Iterator<Item = &str> {
             || rest.strip_prefix('=').is_some_and(|it| !it.is_empty() && !it.starts_with(is_end));
         !word.is_empty() && !is_name
     })
+}
+
+/// Finds the password in the first line of the form `login USER PASSWORD`. It reaches to the end of that line.
+#[must_use]
+pub fn login_password(text: &[u8]) -> Option<Range<usize>> {
+    let mut end = 0;
+    text.split_inclusive(|byte| b"\r\n".contains(byte)).find_map(|line| {
+        let line_end = end + line.trim_ascii_end().len();
+        end += line.len();
+        let (verb, rest) = split_word(line.trim_ascii());
+        let (user, password) = split_word(rest);
+
+        let is_login = LOGIN_VERBS.iter().any(|known| verb.eq_ignore_ascii_case(known.as_bytes()));
+        // Options have names, by which other rules find the password.
+        let is_user = user != b"as" && !user.starts_with(b"-") && !user.contains(&b'=');
+        (is_login && is_user && !password.is_empty()).then(|| line_end - password.len()..line_end)
+    })
+}
+
+fn split_word(text: &[u8]) -> (&[u8], &[u8]) {
+    let (word, rest) = text.split_at(position(text, 0, |byte| byte.is_ascii_whitespace()));
+    (word, rest.trim_ascii_start())
 }
 
 /// Returns whether a text equals a masked one, apart from one word in the place of each mask.
