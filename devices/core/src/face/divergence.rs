@@ -86,7 +86,7 @@ pub struct ReplayOutcome {
     /// All requests but those of the login, if the replay [takes another plug](crate::ReplayFace::for_other_plug).
     #[serde(skip)]
     pub sent: Vec<SentRequest>,
-    /// The recorded power commands that have not come.
+    /// The recorded power commands that have not come, without the words that differ in each call.
     #[serde(skip)]
     pub missing_commands: Vec<String>,
 }

@@ -438,7 +438,7 @@ impl Playback {
         let awaited = self.unplayed().filter(|index| requests[*index].took.is_some());
         outcome.skipped = awaited.filter(|index| !self.purpose(*index).is_fixed()).count();
         let missing = self.unplayed().filter(|index| self.purpose(*index) == Purpose::Command);
-        outcome.missing_commands = missing.map(|index| requests[index].content.clone()).collect();
+        outcome.missing_commands = missing.map(|index| requests[index].content.replace(ECHO, "")).collect();
 
         // A client that never got in, or got an invented error, had no chance to send the rest.
         if outcome.answered > 0
