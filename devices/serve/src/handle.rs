@@ -35,6 +35,12 @@ impl DeviceHandle {
         Self { device: Arc::new(Mutex::new(device)), clock, changed: Arc::new(Notify::new()), tape }
     }
 
+    /// Keeps a tape in real time too.
+    #[must_use]
+    pub fn with_tape(self) -> Self {
+        Self { tape: Some(Arc::default()), ..self }
+    }
+
     /// Wraps another device behind the same socket.
     pub(crate) fn sibling(clock: &Clock, changed: &Arc<Notify>, device: Device) -> Self {
         Self { changed: Arc::clone(changed), ..Self::on_clock(device, clock.clone()) }

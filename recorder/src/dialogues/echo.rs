@@ -59,6 +59,8 @@ struct EarlyPaste {
     echoes: usize,
     /// Whether the device has asked for a password.
     has_asked_for_password: bool,
+    /// The start of the line that answers the password prompt, if the session begins with the paste.
+    password: Option<usize>,
 }
 
 /// The device's output since a line was typed while no other line was waiting.
@@ -202,7 +204,9 @@ impl EchoDetector {
         // `self.reply` is the direct answer only to the first line of those that were typed in a row.
         let is_first = line.start == self.reply.start;
         let reply = self.reply.first.clone().unwrap_or_else(|| visible_text(&self.reply.line));
+        let is_password = self.paste.as_ref().is_some_and(|paste| paste.password == Some(line.start));
         let is_secret = match line.text.as_str() {
+            _ if is_password && !self.device_echoes_input => line.start >= self.held.released(),
             // Without an answer, nothing says whether it would have been echoed.
             _ if !self.device_echoes_input || line.output_chunks == self.output_chunks => false,
             // The line has been passed on already.
@@ -323,12 +327,23 @@ impl EchoDetector {
                 }
             }
         }
+        self.find_pasted_password(bytes);
         append(&mut self.recent, &bytes[bytes.len().saturating_sub(LINE_MAX)..]);
         let end = bytes.iter().rposition(|byte| matches!(byte, b'\r' | b'\n'));
         if end.is_some() {
             self.line.clear();
         }
         append(&mut self.line, &bytes[end.map_or(0, |end| end + 1)..]);
+    }
+
+    /// Notes which line of a pasted login is the password, because a device that echoes nothing gives no other sign.
+    fn find_pasted_password(&mut self, bytes: &[u8]) {
+        let is_at_start = self.waiting.first().is_some_and(|line| line.start == 0);
+        let Some(paste) = self.paste.as_mut().filter(|paste| is_at_start && paste.password.is_none()) else {
+            return;
+        };
+        let shown = [&self.recent, &bytes[..bytes.len().min(LINE_MAX)]].concat();
+        paste.password = lines_before_password(&shown).and_then(|count| self.waiting.start_of(count));
     }
 
     /// Looks for an echo in the device's current line.
@@ -385,6 +400,15 @@ impl EchoDetector {
             self.handle_missing_echo(&key);
         }
     }
+}
+
+/// Returns how many lines a device takes before the password, if its output asks for one. That is 1 if it asks for a user.
+fn lines_before_password(shown: &[u8]) -> Option<usize> {
+    let pieces = shown.split_inclusive(|byte| b":\r\n".contains(byte));
+    let prompts = Vec::from_iter(pieces.filter(|piece| piece.ends_with(b":")));
+    let position = prompts.iter().position(|prompt| Prompts::new().asks_for_secret(prompt))?;
+    let before = prompts[..position].last().map(|prompt| visible_text(prompt)).unwrap_or_default();
+    Some(usize::from(["login:", "name:", "user:"].iter().any(|end| before.ends_with(end))))
 }
 
 /// Returns whether a terminal that cannot wrap shows the end of a long line, after a `<` for the rest.
@@ -613,6 +637,19 @@ mod tests {
         }
         let silent = [(Agent, "status\roff 3\ron 3\r"), (Device, "Wrong status\r\nOK\r\nOK\r\n")];
         assert!(!mark_secrets(false, &silent).contains('<'));
+    }
+
+    #[test]
+    fn the_password_of_a_pasted_login_is_a_secret_without_any_echo() {
+        let (with_user, alone) = ("admin\nhedgehog\noff 3\n", "hedgehog\noff 3\n");
+        for chunks in [
+            [(Device, "login: "), (Agent, with_user), (Device, "Password: pdu> Outlet 3: OFF\r\npdu> ")],
+            [(Agent, with_user), (Device, "Firmware: 2\r\nUser Name : "), (Device, "\r\nPassword : \r\n> ")],
+            [(Agent, alone), (Device, "Firmware: 2\r\nPassword: "), (Device, "> OK\r\n> ")],
+        ] {
+            let marked = mark_secrets(false, &chunks);
+            assert!(marked.matches('<').count() == 1 && marked.contains("<hedgehog"), "{marked:?}");
+        }
     }
 
     #[test]

@@ -82,7 +82,12 @@ fn third_word(on: &str, off: &str) -> String {
     let has_same_length = on.chars().count() == off.chars().count();
     let has_only_digits = differing.iter().all(|(own, other)| own.is_ascii_digit() && other.is_ascii_digit());
 
-    if has_same_length && (has_only_digits || is_number(on) && is_number(off)) {
+    let is_hex = is_number(on) && is_number(off) && !has_only_digits;
+    // Any digit would make another valid mask, which a correct agent must read as on.
+    if has_same_length && is_hex {
+        return overwrite(on, off, 'X');
+    }
+    if has_same_length && has_only_digits {
         let mut thirds = DIGITS.into_iter().map(|digit| overwrite(on, off, digit));
         let is_third = |third: &String| {
             let keeps_state = |radix| keeps_bit([on, off, third].map(|it| parse(it, radix)));
@@ -135,6 +140,7 @@ mod tests {
             ("OK,1011,0.42", "OK,1001,0.42", "OK,1071,0.42"),
             (r#"{"on": true}"#, r#"{"on": false}"#, r#"{"on": null}"#),
             ("3 web  On\r\n4 db   On\r\n", "3 web  Off\r\n4 db   On\r\n", "3 web  Unknown\r\n4 db   On\r\n"),
+            ("0F", "0B", "0X"),
             ("NNNN", "NFNN", "NXNN"),
             ("power is on", "power is off (standby)", "power is Unknown"),
         ] {
@@ -148,7 +154,8 @@ mod tests {
             for bit in (0..8).map(|place| 1 << place) {
                 let off = on ^ bit;
                 let decimal = third(&on.to_string(), &off.to_string()).map(|it| parse(&it, 10));
-                let hex = third(&format!("{on:02X}"), &format!("{off:02X}")).map(|it| parse(&it, 16));
+                let hex = third(&format!("{on:02X}"), &format!("{off:02X}"));
+                let hex = hex.filter(|it| !it.contains('X')).map(|it| parse(&it, 16));
                 let byte = in_frame(&[on as u8], &[off as u8], &[])[0];
 
                 for third in

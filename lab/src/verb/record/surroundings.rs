@@ -109,13 +109,13 @@ impl Surroundings {
             names_proxy,
             ..Self::default()
         };
-        if is_redirected && is_tls && !has_host_network {
-            this.reach.bundles = bundles_of(&named_programs(&args.command));
-        }
         if is_tls {
             let files = AuthorityFiles::find(args, Some(command));
             this.trust_variables = files.variables().or_exit(ExitKind::System)?;
             if !has_host_network {
+                // The other variables would outrank the choice of a script, so their files are replaced instead.
+                this.trust_variables.retain(|(name, _)| *name == "SSL_CERT_FILE");
+                this.reach.bundles = bundles_of(&named_programs(&args.command));
                 this.reach.replacements = files.replacements().or_exit(ExitKind::System)?;
             }
         }
@@ -270,6 +270,7 @@ fn usual_reach(args: &RecordArgs, has_host_network: bool) -> Reach {
         has_all_sockets: args.has_usual_command(),
         keeps_descriptors: true,
         blocks_signals: false,
+        notes_channels: false,
         ..reach
     }
 }

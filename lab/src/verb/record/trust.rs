@@ -1,5 +1,6 @@
 //! Finds the keys and the authorities by which the recorded command would judge its device.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -100,11 +101,16 @@ impl AuthorityFiles {
         given.chain(own).collect()
     }
 
-    /// Returns a copy of each named file that also has its stand-in, with the file that it is to cover in a sandbox.
+    /// Returns a copy of each file but the system's that also has its stand-in, with the file that it is to cover in a sandbox.
     pub(super) fn replacements(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
-        let replace =
-            |file: &PathBuf| Ok((authority::extended_copy(file, self.stand_in(file))?, file.clone()));
-        self.named.iter().map(replace).collect()
+        let mut replacements = Vec::new();
+        for file in BTreeSet::from_iter(self.named.iter().chain(&self.usual)) {
+            let stand_in = self.stand_in(file);
+            if file.is_file() && stand_in != AuthorityId::default() {
+                replacements.push((authority::extended_copy(file, stand_in)?, file.clone()));
+            }
+        }
+        Ok(replacements)
     }
 
     /// Returns the variables by which the command finds the stand-ins of the usual files.

@@ -138,6 +138,9 @@ fn an_authority_counts_only_in_the_list_that_has_it() {
             ("REQUESTS_CA_BUNDLE=device.pem", curl.clone(), false),
             ("CURL_CA_BUNDLE=device.pem", python.clone(), false),
             ("SSL_CERT_FILE=device.pem", python.clone(), true),
+            ("SSL_CERT_FILE=device.pem", format!("SSL_CERT_FILE=other.pem {curl}"), false),
+            ("SSL_CERT_FILE=device.pem", format!("unset SSL_CERT_FILE; {curl}"), false),
+            ("", format!("export SSL_CERT_FILE=device.pem; {curl}"), true),
         ];
         if !is_old {
             calls.push(("", format!("{curl} --cacert copy.pem && {curl} --cacert device.pem"), true));
@@ -158,6 +161,26 @@ fn an_authority_counts_only_in_the_list_that_has_it() {
                 assert_eq!(seen, [is_reached; 2], "{ciphers}: {variables} {recorder} {line}: {}", run.text());
             }
         }
+    }
+}
+
+#[test]
+fn an_authority_that_has_expired_does_not_count() {
+    let fixture = Fixture::new();
+    let request = "openssl req -x509 -newkey rsa:2048 -nodes";
+    let device = "-subj /CN=pdu -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
+    let make = format!(
+        "{request} -subj /CN=site -keyout site.key -out site.pem && \
+         {request} {device} -CA site.pem -CAkey site.key -keyout device.key -out device.pem && \
+         openssl x509 -in site.pem -signkey site.key -days -1 -out expired.pem"
+    );
+    shell(&fixture, &make).assert_success();
+    let (_server, address) = serve(&fixture, "ECDHE-RSA-AES128-GCM-SHA256");
+
+    for (file, is_reached) in [("expired.pem", false), ("site.pem", true)] {
+        record(&fixture, "https", &address, &format!("curl -sf --cacert {file} https://{address}/off"));
+
+        assert_eq!(fixture.path("requests").exists(), is_reached, "{file}");
     }
 }
 

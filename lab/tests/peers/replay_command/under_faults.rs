@@ -163,6 +163,18 @@ fn the_login_of_redfish_is_taken_from_the_requests_and_is_in_no_report() {
     assert!(!fixture.read("r.json").contains(PASSWORD));
 }
 
+#[test]
+fn the_login_is_taken_from_the_requests_in_real_time_too() {
+    let command = format!("python3 -c '{PYTHON_CLIENT}' {PASSWORD}");
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
+    // The virtual clock cannot control a program that reads this file.
+    fixture.write_program("with-uptime", "#!/bin/sh\ncat /proc/uptime\nexec \"$@\"\n");
+
+    test(&fixture, "--fault '' --power on", &format!("./with-uptime {command}"))
+        .assert_success()
+        .assert_prints("real time");
+}
+
 /// Ends a client with a failure if it has more rights than a new process, or sees the files of an earlier run.
 const WARM_CHECK: &str = r#"
 import os

@@ -226,7 +226,10 @@ fn a_script_that_ignores_a_blocked_attempt_cannot_pass() {
     for (attempt, path) in [
         (connect("daemon"), fixture.path("daemon")),
         (send.to_owned(), fixture.path("datagrams")),
+        (format!("test -S daemon && {}", connect("daemon")), fixture.path("daemon")),
         ("echo off >pipe".to_owned(), fixture.path("pipe")),
+        // tar opens its archive with creat(2).
+        ("tar cf pipe script".to_owned(), fixture.path("pipe")),
         (format!("echo off >{}", line.display()), line),
     ] {
         fixture.write("script", format!("{attempt}\n{command} off"));

@@ -139,13 +139,15 @@ c, parent = ctypes.CDLL(None), os.getpid()
 signal.signal(signal.SIGUSR1, lambda *_: None)
 if not (child := os.fork()):
     while True: os.kill(parent, signal.SIGUSR1); os.sched_yield()
-failures = sum(c.close(c.open(b'opens.py', 0)) for _ in range(300))
+failures = sum(c.close(c.open(b'opens.py', turn % 2)) for turn in range(600))
 os.kill(child, 9)
 os._exit(failures != 0)";
     fixture.write("opens.py", opens);
     fixture.write("script", format!("python3 opens.py && {command} off"));
 
-    run(&fixture, "fencelab replay off.jsonl -- sh script").assert_success();
+    for machine in Machine::PROTECTED {
+        machine.run(&fixture, "fencelab replay off.jsonl -- sh script").assert_success();
+    }
 }
 
 #[test]

@@ -47,6 +47,11 @@ impl WaitingLines {
         self.lines.values().next()
     }
 
+    /// Returns the start of the line at a position, from 0.
+    pub(super) fn start_of(&self, position: usize) -> Option<usize> {
+        self.lines.keys().nth(position).copied()
+    }
+
     pub(super) fn push(&mut self, line: TypedLine) {
         self.starts.entry(line.text.clone()).or_default().push_back(line.start);
         *self.lengths.entry(line.text.len()).or_default() += 1;

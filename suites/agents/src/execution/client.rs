@@ -157,6 +157,8 @@ pub(crate) struct OtherDevices {
 
 /// All that one run of a command has shown. The runs are not [masked](ClientRunner::masked) yet.
 pub(crate) struct ClientRun {
+    /// What the command has sent to its target, with its login.
+    pub(super) tape: Option<Arc<DeviceTape>>,
     pub(crate) run: AgentRun,
     pub(crate) output: ClientOutput,
     /// In virtual time, what other cases can use of it.
@@ -211,8 +213,9 @@ impl ClientRunner<'_> {
         is_recorded: bool,
     ) -> Result<ClientRun, ClientFailure> {
         devices.insert(position, target);
-        let devices =
-            Vec::from_iter(devices.into_iter().map(|it| DeviceHandle::on_clock(it, time.clock().clone())));
+        let devices = Vec::from_iter(
+            devices.into_iter().map(|it| DeviceHandle::on_clock(it, time.clock().clone()).with_tape()),
+        );
         let folder = self.processes.caller.create_home(None)?;
         let launcher = self.followed.map(FollowedAgent::launcher).unwrap_or_default();
 
@@ -254,14 +257,16 @@ impl ClientRunner<'_> {
                 others.push(OtherRun { run, tape: handle.take_tape() });
             }
             let OtherRun { run, tape } = others.remove(position);
-            let known = tape.filter(|_| ended == time.clock().now()).map(|tape| KnownRun {
+            let tape = tape.map(|tape| Arc::new(tape.spanning(started, ended)));
+            let is_repeatable = time.clock().is_virtual() && ended == time.clock().now();
+            let known = tape.clone().filter(|_| is_repeatable).map(|tape| KnownRun {
                 result,
                 connection: ConnectionFacts::default(),
                 tried_handshake: false,
-                tape: Arc::new(tape.spanning(started, ended)),
+                tape,
                 answers: Vec::new(),
             });
-            Ok(ClientRun { run, output, known, others })
+            Ok(ClientRun { run, output, tape, known, others })
         })
     }
 

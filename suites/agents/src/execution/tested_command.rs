@@ -170,8 +170,8 @@ impl TestedCommand {
 
     /// Returns whether any login has changed. Devices that the command has not reached get that of the first change.
     fn adopt_shown_logins(&mut self, result: &ClientRun) -> bool {
-        let own_tape = result.known.as_ref().map(|known| &*known.tape);
-        let tapes = [own_tape].into_iter().chain(result.others.iter().map(|other| other.tape.as_ref()));
+        let tapes =
+            [result.tape.as_deref()].into_iter().chain(result.others.iter().map(|other| other.tape.as_ref()));
         let mut first_change = None;
         for (device, tape) in self.devices.iter_mut().zip(tapes) {
             let shown = tape.and_then(|tape| shown_login::find(tape, &device.credentials));

@@ -107,6 +107,8 @@ repeating! {
         reads::open(folder, path, flags);
     c"fopen" fopen(path: Text, mode: Text) -> Stream = null_mut(), AT_FDCWD, path, reads::open_stream(path, mode);
     c"fopen64" fopen64(path: Text, mode: Text) -> Stream = null_mut(), AT_FDCWD, path, reads::open_stream(path, mode);
+    c"creat" creat(path: Text, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
+    c"creat64" creat64(path: Text, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
     c"mkdir" mkdir(path: Text, mode: c_uint) -> c_int = -1, AT_FDCWD, path;
     c"rmdir" rmdir(path: Text) -> c_int = -1, AT_FDCWD, path;
     c"unlink" unlink(path: Text) -> c_int = -1, AT_FDCWD, path;

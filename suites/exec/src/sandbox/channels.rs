@@ -22,6 +22,9 @@ const USUAL_FOLDERS: [&str; 8] = ["/dev/shm", "/etc", "/opt", "/run", "/srv", "/
 /// The number of folders that are read below each of those.
 const FOLDER_LIMIT: usize = 300;
 
+/// The mode of the socket that takes the place of a hidden one. No server gives its socket the sticky bit.
+pub(super) const DEAD_SOCKET_MODE: u32 = nix::libc::S_IFSOCK | nix::libc::S_ISVTX;
+
 /// Returns whether a file is a socket or a named pipe.
 pub(super) fn is_channel(kind: FileType) -> bool {
     kind.is_socket() || kind.is_fifo()

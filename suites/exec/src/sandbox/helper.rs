@@ -88,7 +88,9 @@ fn enter(
         (None, Some(allowed)) => kernel_rules::cut_off(&allowed, plan.may_signal)?,
         (None, None) => {}
     }
-    watch.map_or(Ok(()), WatchEntry::submit)?;
+    if let Some(watch) = watch {
+        watch.submit(folder, &mut command)?;
+    }
     become_command(&mut command)
 }
 

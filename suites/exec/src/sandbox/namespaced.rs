@@ -29,7 +29,7 @@ pub(super) use self::mounts::AUTHORITY;
 use self::mounts::MountPlan;
 pub(crate) use self::mounts::any_block_device;
 use self::private_files::PrivateFiles;
-use super::filtered::{self, ChannelWatch};
+use super::filtered::ChannelWatch;
 use super::plan::{EntryPlan, UserIds};
 use super::{BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, SandboxError, agents};
 
@@ -76,7 +76,7 @@ impl NamespacedSandbox {
             }
             NetworkReach::Host => {}
         }
-        let has_watch = reach.notes_channels && reach.layout().is_none() && filtered::check_support().is_ok();
+        let has_watch = reach.notes_channels && reach.layout().is_none() && ChannelWatch::prepare(folder)?;
         EntryPlan { nested_ids: reach.layout().map(|_| ids), has_watch, ..EntryPlan::new(reach) }
             .save(folder)?;
 

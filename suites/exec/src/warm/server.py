@@ -144,6 +144,9 @@ def serve(script: str, mode: str, libraries: "list[str]") -> None:
         return compiled[state]
 
     fork_rules = os.environ.pop("FENCELAB_FORK_RULES", "")
+    # The sandbox has added its library when this process entered, and the programs of a fork need that library too.
+    sandbox_libraries = [path for path in os.environ.get("LD_PRELOAD", "").split(":") if path.endswith("/redirect.so")]
+    replaced_names = os.environ.get("FENCELAB_REPLACED")
 
     def join_sandbox(keeper: str) -> None:
         """Moves this fork into the sandbox of its case, without rights over it, as `enter` of helper.rs does."""
@@ -186,6 +189,10 @@ def serve(script: str, mode: str, libraries: "list[str]") -> None:
         for variable in variables:
             name, _, value = variable.partition("=")
             os.environ[name] = value
+        if sandbox_libraries:
+            os.environ["LD_PRELOAD"] = ":".join([os.environ.get("LD_PRELOAD", ""), sandbox_libraries[-1]]).lstrip(":")
+        if replaced_names is not None:
+            os.environ["FENCELAB_REPLACED"] = replaced_names
         follower.trace_path = os.environ.get("FENCELAB_TRACE")
         follower.begin_run()
         # The first reading makes this process join a virtual clock, if the variables name one.

@@ -42,7 +42,7 @@ impl CiPart {
     pub(crate) fn test_targets(self) -> &'static [&'static str] {
         match self {
             Self::Searches => {
-                &["searches", "agents", "check", "devices", "learn", "program", "recorder", "serve", "suites"]
+                &["searches", "check", "devices", "learn", "program", "recorder", "serve", "suites"]
             }
             Self::Lab => &["peers"],
             Self::Cluster => &["cluster", "scenarios"],

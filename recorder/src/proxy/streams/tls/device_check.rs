@@ -51,9 +51,29 @@ impl AuthorityList {
         let certificates =
             Vec::from_iter(CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten());
         let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(certificates.iter().cloned());
+        roots.add_parsable_certificates(certificates.iter().filter(|it| !is_out_of_date(it)).cloned());
         Self { roots, certificates, stand_ins: source.stand_ins.clone() }
     }
+}
+
+/// rustls ignores the dates of an authority, but OpenSSL does not. Those of a server are checked before its issuer is.
+fn is_out_of_date(authority: &CertificateDer<'_>) -> bool {
+    let Ok(parsed) = ParsedCertificate::try_from(authority) else { return false };
+    let checked = verify_server_cert_signed_by_trust_anchor(
+        &parsed,
+        &RootCertStore::empty(),
+        &[],
+        UnixTime::now(),
+        &[],
+    );
+    matches!(
+        checked,
+        Err(Error::InvalidCertificate(
+            CertificateError::Expired
+                | CertificateError::ExpiredContext { .. }
+                | CertificateError::NotValidYetContext { .. }
+        ))
+    )
 }
 
 impl DeviceCheck {

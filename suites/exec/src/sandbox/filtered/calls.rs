@@ -54,6 +54,8 @@ const ASK: Instruction = bpf::end_with(libc::SECCOMP_RET_USER_NOTIF);
 pub(super) enum PathUse {
     /// It opens the file. The flags and the mode follow the path.
     Open,
+    /// It opens the file for writing, and has no flags.
+    Overwrite,
     /// It makes a named pipe or a device file.
     MakeNode,
     /// It makes an entry in a folder, and fails if that exists.
@@ -123,7 +125,7 @@ const PATH_ARGUMENTS: &[PathArgument] = &[
 const OLDER_PATH_ARGUMENTS: &[PathArgument] = &[
     plain(libc::SYS_open, 0, PathUse::Open),
     plain(libc::SYS_mknod, 0, PathUse::MakeNode),
-    plain(libc::SYS_creat, 0, PathUse::Replace),
+    plain(libc::SYS_creat, 0, PathUse::Overwrite),
     plain(libc::SYS_mkdir, 0, PathUse::Create),
     plain(libc::SYS_symlink, 1, PathUse::Create),
     plain(libc::SYS_link, 1, PathUse::Create),
@@ -183,7 +185,7 @@ impl AskedCalls {
         for argument in path_arguments() {
             if argument.usage == PathUse::Open {
                 rules.push((argument.call, rule_for_open(argument.position, ASK)));
-            } else if self.changes || argument.usage == PathUse::MakeNode {
+            } else if self.changes || matches!(argument.usage, PathUse::Overwrite | PathUse::MakeNode) {
                 rules.push((argument.call, vec![ASK]));
             }
         }
@@ -196,11 +198,17 @@ impl AskedCalls {
 pub(super) fn watching_program() -> Vec<Instruction> {
     let mut rules = vec![
         (libc::SYS_connect, vec![ASK]),
+        (libc::SYS_sendmmsg, vec![ASK]),
         (libc::SYS_sendmsg, vec![ASK]),
         (libc::SYS_sendto, rule_for_addressed_send()),
     ];
-    let opens = path_arguments().filter(|argument| argument.usage == PathUse::Open);
-    rules.extend(opens.map(|argument| (argument.call, rule_for_open(argument.position, ALLOW))));
+    for argument in path_arguments() {
+        match argument.usage {
+            PathUse::Open => rules.push((argument.call, rule_for_open(argument.position, ALLOW))),
+            PathUse::Overwrite => rules.push((argument.call, vec![ASK])),
+            _ => {}
+        }
+    }
     assemble(rules, ALLOW)
 }
 

@@ -8,6 +8,7 @@ use std::io::{self, PipeWriter};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fencelab_base::sync::lock;
@@ -15,12 +16,14 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::caller::{Caller, Peer};
-use super::calls;
 use super::file_policy::{NAME_CACHE, is_special, names_descriptor};
 use super::listener::{Answer, Question};
 use super::supervisor::{self, Policy, Supervisor};
+use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_support};
+use crate::programs::suits_programs;
 use crate::sandbox::BlockedAttempts;
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
+use crate::sandbox::channels::DEAD_SOCKET_MODE;
 
 /// The attempts in each sandbox, by the inode of its IPC namespace. The fork of a warm interpreter moves to the sandbox of
 /// its run, but still asks the supervisor of the interpreter's sandbox.
@@ -34,6 +37,16 @@ pub(in crate::sandbox) struct ChannelWatch {
 }
 
 impl ChannelWatch {
+    /// Returns whether the sandbox in `folder` can have a watch. It then has the library that repeats the calls which a
+    /// signal has interrupted during their question.
+    pub(in crate::sandbox) fn prepare(folder: &Path) -> io::Result<bool> {
+        let is_possible = check_support().is_ok() && suits_programs(folder);
+        if is_possible {
+            std::fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
+        }
+        Ok(is_possible)
+    }
+
     /// Watches the sandbox in `folder`, whose namespaces are those of the process `keeper`.
     pub(in crate::sandbox) fn start(folder: &Path, keeper: u32) -> io::Result<Self> {
         let namespace = namespace_of(Caller(keeper))?;
@@ -62,7 +75,8 @@ impl WatchEntry {
     }
 
     /// Puts this thread, which has to become the program, under the watch.
-    pub(in crate::sandbox) fn submit(self) -> io::Result<()> {
+    pub(in crate::sandbox) fn submit(self, folder: &Path, command: &mut Command) -> io::Result<()> {
+        add_library(command, folder.join(LIBRARY_FILE).as_os_str());
         supervisor::submit(self.0, &calls::watching_program())
     }
 }
@@ -101,7 +115,7 @@ fn named_path(caller: Caller, question: &Question) -> Option<PathBuf> {
     let [address, length] = match question.call {
         libc::SYS_connect => [arguments[1], arguments[2]],
         libc::SYS_sendto => [arguments[4], arguments[5]],
-        libc::SYS_sendmsg => caller.read_words(arguments[1]).ok()?,
+        libc::SYS_sendmmsg | libc::SYS_sendmsg => caller.read_words(arguments[1]).ok()?,
         call => {
             let argument = calls::path_arguments().find(|argument| argument.call == call)?;
             let given = caller.read_path(arguments[argument.position]).ok()?;
@@ -117,8 +131,9 @@ fn hidden_channel(caller: Caller, path: &Path) -> Option<PathBuf> {
     let real =
         path.canonicalize().ok().filter(|real| is_special_file(real) && !real.ends_with(NAME_CACHE))?;
     let inside = caller.file("root").join(real.strip_prefix("/").ok()?);
+    let is_shown = inside.metadata().is_ok_and(|it| is_special(&it) && it.mode() != DEAD_SOCKET_MODE);
     // A caller that has been killed meanwhile has no files at all.
-    (!is_special_file(&inside) && caller.file("root").exists()).then_some(real)
+    (!is_shown && caller.file("root").exists()).then_some(real)
 }
 
 fn is_special_file(path: &Path) -> bool {

@@ -123,6 +123,7 @@ impl FilePolicy {
         let exists = path.symlink_metadata().is_ok();
         match usage {
             PathUse::Open => self.open(caller, &path, flags),
+            PathUse::Overwrite => self.open(caller, &path, libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC),
             PathUse::MakeNode => self.create_channel(&path),
             // The kernel refuses these by itself, and callers such as `mkdir -p` and `rm -f` expect its error.
             PathUse::Create if exists => Answer::Allow,

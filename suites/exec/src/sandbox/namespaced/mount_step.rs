@@ -5,17 +5,21 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::OsStringExt;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
+use nix::sys::stat::{Mode, SFlag, mknod};
 use serde::{Deserialize, Serialize};
 
 use crate::namespaces::step;
+use crate::sandbox::channels::DEAD_SOCKET_MODE;
 
 /// The empty file in the folder of a sandbox that takes the place of a hidden one.
 const EMPTY_FILE: &str = "empty";
+/// The same for a socket. A script that checks with `test -S` first still shows that it wants the socket.
+const DEAD_SOCKET: &str = "dead-socket";
 
 pub(super) const NONE: Option<&str> = None;
 
@@ -26,7 +30,7 @@ pub(super) const NONE: Option<&str> = None;
 pub(super) enum MountStep {
     /// Makes the first path appear at the second, with all mounts below it.
     Bind(OsString, OsString),
-    /// Puts an empty, read-only file in the place of a file, a socket or a named pipe, if that is still there.
+    /// Puts an empty, read-only file in the place of a file or a named pipe, or a dead socket in that of a socket, if that is still there.
     Hide(OsString),
     /// Makes all mounts at or below a path read-only, except `/proc` itself.
     ReadOnly(OsString),
@@ -48,8 +52,11 @@ pub(super) fn detach_from_machine() -> io::Result<()> {
 /// Carries out the steps in the current folder. The returned files must stay open as long as the sandbox exists.
 pub(super) fn carry_out(steps: &[MountStep]) -> io::Result<Vec<File>> {
     fs::write(EMPTY_FILE, "")?;
-    bind(Path::new(EMPTY_FILE), Path::new(EMPTY_FILE))?;
-    make_read_only(&std::path::absolute(EMPTY_FILE)?)?;
+    mknod(DEAD_SOCKET, SFlag::S_IFSOCK, Mode::from_bits_truncate(DEAD_SOCKET_MODE), 0)?;
+    for stand_in in [EMPTY_FILE, DEAD_SOCKET].map(Path::new) {
+        bind(stand_in, stand_in)?;
+        make_read_only(&std::path::absolute(stand_in)?)?;
+    }
 
     let mut held = Vec::new();
     for one in steps {
@@ -62,7 +69,7 @@ impl MountStep {
     fn carry_out(&self, held: &mut Vec<File>) -> io::Result<()> {
         match self {
             Self::Bind(source, target) => bind(source.as_ref(), target.as_ref())?,
-            Self::Hide(path) => match bind(Path::new(EMPTY_FILE), path.as_ref()) {
+            Self::Hide(path) => match bind(stand_in_for(path.as_ref()), path.as_ref()) {
                 // What we cannot reach, the program cannot reach either.
                 Err(Errno::ENOENT | Errno::ENOTDIR | Errno::EACCES) => {}
                 result => result?,
@@ -87,6 +94,11 @@ impl MountStep {
         }
         Ok(())
     }
+}
+
+fn stand_in_for(path: &Path) -> &'static Path {
+    let is_socket = path.metadata().is_ok_and(|metadata| metadata.file_type().is_socket());
+    Path::new(if is_socket { DEAD_SOCKET } else { EMPTY_FILE })
 }
 
 pub(super) fn bind(source: &Path, target: &Path) -> nix::Result<()> {
