@@ -11,6 +11,7 @@ mod clock;
 mod consoles;
 mod contribute;
 mod fabric_reports;
+#[allow(dead_code, reason = "each test program uses a part of it")]
 mod fixture;
 mod hardware;
 mod hunt;
@@ -24,6 +25,7 @@ mod new;
 mod observations;
 mod origins;
 mod packed;
+#[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;
 mod programs;
 mod pull_request;
