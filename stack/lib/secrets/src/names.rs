@@ -51,7 +51,7 @@ const NEUTRAL_WORDS: &str = "again b base bytes code confirm content current dat
     plain raw str string strings text txt v val value values";
 /// A name that ends with one of these describes a secret, but does not hold it.
 const DESCRIPTIVE_WORDS: &str = "action age algorithm allowed attempts btn button changed complexity count date days description \
-    dir disabled duration enable enabled error expiration expired expires expiry file format hint history index interval label \
+    dir disabled duration enable enabled error expiration expired expires expiry file format from hint history index interval label \
     len length level lifetime limit link max message method min mode msg name number path pattern placeholder policy port prompt \
     prot protocol required resolution role set severity size source state status supported target time timeout title type types uri \
     url version";
@@ -262,7 +262,7 @@ mod tests {
             (Some(NameKind::User), "UserName USER_LOGIN user_id inName"),
             (
                 None,
-                "MinPasswordLength PasswordExpired password_file passwordfile SessionTimeout Sessions WWW-Authenticate passed \
+                "MinPasswordLength PasswordExpired password_file credentials-from passwordfile SessionTimeout Sessions WWW-Authenticate passed \
                  bypass passive ping keyboard transition-key PublicKey token_retransmits token_file_2 author PowerState value 12 st2",
             ),
         ] {
