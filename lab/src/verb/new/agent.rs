@@ -467,7 +467,7 @@ fn plugin_options_to_input(call: &mut CallTemplate) {
 /// Splits `--device` into a host and a port. The host of a serial line is its path.
 fn split_address(device: &str) -> Result<(String, Option<u16>), VerbError> {
     let (host, port) = split_port(device)
-        .filter(|(host, _)| host.starts_with('/') || !host.contains(['/', '@']))
+        .filter(|(host, _)| host.starts_with('/') || !device.contains(':') || !host.contains(['/', '@']))
         .ok_or_else(|| usage("write --device as HOST or HOST:PORT"))?;
     Ok((host.split(',').next().unwrap_or(host).to_owned(), port))
 }
