@@ -1,5 +1,7 @@
 //! Machines that differ in the sandboxes which they allow.
 
+use nix::libc::{SYS_landlock_create_ruleset, SYS_seccomp};
+
 use crate::fixture::{Fixture, Run};
 use crate::support::rack::FENCELAB;
 
@@ -7,14 +9,14 @@ use crate::support::rack::FENCELAB;
 const WITHOUT_NAMESPACES: &str = "unshare --user --map-root-user sh -c 'echo 0 >/proc/sys/user/max_user_namespaces && \
                                   exec setpriv --bounding-set=-all --inh-caps=-all \"$@\"' -";
 
-/// Runs its arguments as a kernel without Landlock does, which answers system call 444 with ENOSYS.
-const WITHOUT_LANDLOCK: &str = r#"python3 -c '
+/// Runs its other arguments as a kernel does that lacks the system call with the first one as its number.
+const WITHOUT_CALL: &str = r#"python3 -c '
 import ctypes, os, struct, sys
-steps = [(0x20, 0, 0, 0), (0x15, 0, 1, 444), (6, 0, 0, 0x50026), (6, 0, 0, 0x7FFF0000)]
+steps = [(0x20, 0, 0, 0), (0x15, 0, 1, int(sys.argv[1])), (6, 0, 0, 0x50026), (6, 0, 0, 0x7FFF0000)]
 code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
 prctl = ctypes.CDLL(None).prctl
 assert prctl(38, 1, 0, 0, 0) == prctl(22, 2, struct.pack("HP", len(steps), ctypes.addressof(code))) == 0
-os.execv(sys.argv[1], sys.argv[1:])'"#;
+os.execv(sys.argv[2], sys.argv[2:])'"#;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Machine {
@@ -22,6 +24,10 @@ pub(crate) enum Machine {
     Usual,
     /// It allows only the filter.
     WithoutNamespaces,
+    /// It allows user namespaces, and its kernel has no Landlock.
+    WithoutLandlock,
+    /// It allows user namespaces, and no filter.
+    WithoutFilter,
     /// It allows no sandbox.
     Unprotected,
 }
@@ -35,7 +41,9 @@ impl Machine {
         let wrapper = match self {
             Self::Usual => String::new(),
             Self::WithoutNamespaces => WITHOUT_NAMESPACES.to_owned(),
-            Self::Unprotected => format!("{WITHOUT_NAMESPACES} {WITHOUT_LANDLOCK}"),
+            Self::WithoutLandlock => format!("{WITHOUT_CALL} {SYS_landlock_create_ruleset}"),
+            Self::WithoutFilter => format!("{WITHOUT_CALL} {SYS_seccomp}"),
+            Self::Unprotected => format!("{WITHOUT_NAMESPACES} {WITHOUT_CALL} {SYS_landlock_create_ruleset}"),
         };
         fixture
             .write_program(".machine/fencelab", &format!("#!/bin/sh\nexec {wrapper} '{FENCELAB}' \"$@\"\n"));

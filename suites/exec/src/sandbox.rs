@@ -43,8 +43,8 @@ use crate::namespaces::HOW_TO_ALLOW;
 /// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
 pub const OWN_AGENT_VARIABLE: &str = "FENCELAB_OWN_AGENT";
 
-/// The error of [`Sandbox::blocked`].
-pub const WATCH_FAILURE: &str = "fencelab could not watch for other hosts";
+/// The beginning of the error of [`Sandbox::blocked`].
+pub const WATCH_FAILURE: &str = "fencelab could not watch for other hosts and sockets";
 
 /// Why this machine has refused namespaces. They are then not tried again where a filter can replace them.
 static NAMESPACE_REFUSAL: OnceLock<String> = OnceLock::new();
@@ -219,7 +219,7 @@ impl Sandbox {
     /// Returns what the programs have tried in vain so far.
     ///
     /// # Errors
-    /// The process that watches the network has ended, so attempts may be missing.
+    /// A watch has ended or could not start, so attempts may be missing.
     pub fn blocked(&self) -> io::Result<BlockedAttempts> {
         let mut blocked = match &self.protection {
             Protection::Namespaces(sandbox) => sandbox.blocked()?,

@@ -43,7 +43,7 @@ impl RackClient {
     /// Returns the error for a run that has failed with these words.
     pub(crate) fn failure(&self, why: &str) -> VerbError {
         // The command has run then, but nothing shows whether it has tried other hosts.
-        let exit = if why.ends_with(WATCH_FAILURE) { ExitKind::Untested } else { ExitKind::Command };
+        let exit = if why.contains(WATCH_FAILURE) { ExitKind::Untested } else { ExitKind::Command };
         lock(&self.failure).take().unwrap_or_else(|| VerbError::new(exit, why.to_owned()))
     }
 

@@ -178,6 +178,22 @@ fn a_command_cannot_pass_if_fencelab_could_not_watch_it() {
 }
 
 #[test]
+fn a_blocked_socket_prevents_a_pass_on_a_kernel_that_lacks_a_feature() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let _daemon = UnixListener::bind(fixture.path("daemon")).unwrap();
+    fixture.write("script", format!("{}\n{command} off", connect("daemon")));
+
+    for (machine, words) in [(Machine::WithoutLandlock, "--allow-socket"), (Machine::WithoutFilter, "watch")]
+    {
+        for verb in ["replay off.jsonl", "test off.jsonl --no-wait --cases 1"] {
+            let run = machine.run(&fixture, &format!("fencelab {verb} -- sh script"));
+
+            run.assert_exit(Exit::Untested).assert_prints(words);
+        }
+    }
+}
+
+#[test]
 fn with_the_hosts_network_no_port_of_the_devices_name_leads_to_this_machine() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.edit("off.jsonl", r#""fixed-host":"127.0.0.1""#, r#""fixed-host":"bmc1.test""#);

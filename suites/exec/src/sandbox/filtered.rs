@@ -207,20 +207,9 @@ fn add_library(command: &mut Command, library: &OsStr) {
 
 /// Checks that this machine allows such a sandbox, or returns why not.
 pub(super) fn check_support() -> Result<(), String> {
-    static SUPPORT: OnceLock<Result<(), String>> = OnceLock::new();
-    SUPPORT.get_or_init(find_obstacle).clone()
-}
-
-fn find_obstacle() -> Result<(), String> {
-    if calls::ARCHITECTURE.is_none() || LIBRARY.is_empty() {
-        return Err("it needs x86-64 or AArch64, and the GNU C library".to_owned());
-    }
+    check_listener()?;
     if !FileRules::are_supported() {
         return Err("it needs Landlock, which came with Linux 5.13".to_owned());
-    }
-    // A filter holds only for the thread that installs it.
-    if let Ok(Err(error)) = std::thread::spawn(install_idle_filter).join() {
-        return Err(format!("seccomp refuses a listener, as it does inside another such sandbox: {error}"));
     }
     let scope = fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
     if matches!(scope.trim(), "2" | "3") || !Caller::can_read_memory() {
@@ -228,6 +217,23 @@ fn find_obstacle() -> Result<(), String> {
             "it has to read the memory of its child processes, which kernel.yama.ptrace_scope may forbid"
                 .to_owned(),
         );
+    }
+    Ok(())
+}
+
+/// Checks that a filter can ask fencelab about system calls, or returns why not.
+fn check_listener() -> Result<(), String> {
+    static SUPPORT: OnceLock<Result<(), String>> = OnceLock::new();
+    SUPPORT.get_or_init(try_listener).clone()
+}
+
+fn try_listener() -> Result<(), String> {
+    if calls::ARCHITECTURE.is_none() || LIBRARY.is_empty() {
+        return Err("it needs x86-64 or AArch64, and the GNU C library".to_owned());
+    }
+    // A filter holds only for the thread that installs it.
+    if let Ok(Err(error)) = std::thread::spawn(install_idle_filter).join() {
+        return Err(format!("seccomp refuses a listener, as it does inside another such sandbox: {error}"));
     }
     Ok(())
 }

@@ -31,7 +31,10 @@ pub(crate) use self::mounts::any_block_device;
 use self::private_files::PrivateFiles;
 use super::filtered::ChannelWatch;
 use super::plan::{EntryPlan, UserIds};
-use super::{BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, SandboxError, agents};
+use super::{
+    BlockedAttempts, FileReach, HostWatch, NetworkReach, Reach, SandboxEntry, SandboxError, WATCH_FAILURE,
+    agents,
+};
 
 /// The user namespace of all sandboxes whose programs are root. They share it, so that the forks of one warm interpreter
 /// can join any of them.
@@ -45,6 +48,8 @@ pub(super) struct NamespacedSandbox {
     pub(super) mounts: MountPlan,
     /// It ends before the keeper, because the next namespace may get the same inode.
     channel_watch: Option<ChannelWatch>,
+    /// Why there is no such watch, although the verdict depends on it.
+    watch_obstacle: Option<String>,
     keeper: Mutex<Keeper>,
     has_host_network: bool,
     is_watched: bool,
@@ -76,7 +81,9 @@ impl NamespacedSandbox {
             }
             NetworkReach::Host => {}
         }
-        let has_watch = reach.notes_channels && reach.layout().is_none() && ChannelWatch::prepare(folder)?;
+        let wants_watch = reach.notes_channels && reach.layout().is_none();
+        let obstacle = wants_watch.then(|| ChannelWatch::find_obstacle(folder)).flatten();
+        let has_watch = wants_watch && obstacle.is_none();
         EntryPlan { nested_ids: reach.layout().map(|_| ids), has_watch, ..EntryPlan::new(reach) }
             .save(folder)?;
 
@@ -98,6 +105,7 @@ impl NamespacedSandbox {
             entry: SandboxEntry { folder: folder.to_owned(), namespaces, keeper_for_forks },
             mounts,
             channel_watch: has_watch.then(|| ChannelWatch::start(folder, keeper.id())).transpose()?,
+            watch_obstacle: obstacle.filter(|_| reach.watch() != HostWatch::BeyondLoopback),
             keeper: Mutex::new(keeper),
             has_host_network: reach.network == NetworkReach::Host,
             is_watched: reach.watch() != HostWatch::Nothing,
@@ -120,11 +128,15 @@ impl NamespacedSandbox {
     }
 
     pub(super) fn blocked(&self) -> io::Result<BlockedAttempts> {
+        if let Some(obstacle) = &self.watch_obstacle {
+            return Err(io::Error::other(format!("{WATCH_FAILURE}, because {obstacle}")));
+        }
         let hosts = if self.is_watched { lock(&self.keeper).other_hosts()? } else { Vec::new() };
-        Ok(BlockedAttempts {
-            hosts,
-            ..self.channel_watch.as_ref().map(ChannelWatch::blocked).unwrap_or_default()
-        })
+        let mut blocked = BlockedAttempts { hosts, ..BlockedAttempts::default() };
+        if let Some(watch) = &self.channel_watch {
+            blocked.add(&watch.blocked());
+        }
+        Ok(blocked)
     }
 
     pub(super) fn reset(&self) -> bool {

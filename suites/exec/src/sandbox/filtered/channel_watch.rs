@@ -3,7 +3,7 @@
 //! Mounts hide these files, but leave no trace of an attempt. So a small filter asks about the calls that could use one.
 //! The filter protects nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::{self, PipeWriter};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
@@ -19,15 +19,15 @@ use super::caller::{Caller, Peer};
 use super::file_policy::{NAME_CACHE, is_special, names_descriptor};
 use super::listener::{Answer, Question};
 use super::supervisor::{self, Policy, Supervisor};
-use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_support};
+use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_listener};
 use crate::programs::suits_programs;
-use crate::sandbox::BlockedAttempts;
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
 use crate::sandbox::channels::DEAD_SOCKET_MODE;
+use crate::sandbox::{BlockedAttempts, OtherHost};
 
 /// The attempts in each sandbox, by the inode of its IPC namespace. The fork of a warm interpreter moves to the sandbox of
 /// its run, but still asks the supervisor of the interpreter's sandbox.
-static ATTEMPTS: Mutex<BTreeMap<u64, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
+static ATTEMPTS: Mutex<BTreeMap<u64, BlockedAttempts>> = Mutex::new(BTreeMap::new());
 
 #[derive(Debug)]
 pub(in crate::sandbox) struct ChannelWatch {
@@ -37,21 +37,23 @@ pub(in crate::sandbox) struct ChannelWatch {
 }
 
 impl ChannelWatch {
-    /// Returns whether the sandbox in `folder` can have a watch. It then has the library that repeats the calls which a
-    /// signal has interrupted during their question.
-    pub(in crate::sandbox) fn prepare(folder: &Path) -> io::Result<bool> {
-        let is_possible = check_support().is_ok() && suits_programs(folder);
-        if is_possible {
-            std::fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
+    /// Returns why the sandbox in `folder` cannot have a watch, if there is a reason.
+    pub(in crate::sandbox) fn find_obstacle(folder: &Path) -> Option<String> {
+        if let Err(why) = check_listener() {
+            return Some(format!("it has no filter for system calls ({why}); run it on another machine"));
         }
-        Ok(is_possible)
+        (!suits_programs(folder)).then(|| {
+            format!("programs cannot load a library from {}; set TMPDIR to another folder", folder.display())
+        })
     }
 
     /// Watches the sandbox in `folder`, whose namespaces are those of the process `keeper`.
     pub(in crate::sandbox) fn start(folder: &Path, keeper: u32) -> io::Result<Self> {
+        // The library repeats the calls which a signal has interrupted during their question.
+        std::fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
         let namespace = namespace_of(Caller(keeper))?;
         let (supervisor, _running) = Supervisor::start(folder, WatchPolicy { namespace })?;
-        lock(&ATTEMPTS).insert(namespace, BTreeSet::new());
+        lock(&ATTEMPTS).insert(namespace, BlockedAttempts::default());
         Ok(Self { namespace, supervisor, _running })
     }
 
@@ -86,22 +88,37 @@ struct WatchPolicy {
     namespace: u64,
 }
 
+impl WatchPolicy {
+    fn note(&self, caller: Caller, attempt: &BlockedAttempts) {
+        let namespace = namespace_of(caller).unwrap_or(self.namespace);
+        if let Some(attempts) = lock(&ATTEMPTS).get_mut(&namespace)
+            && attempts.channels.len() < ATTEMPT_LIMIT
+        {
+            attempts.add(attempt);
+        }
+    }
+}
+
 impl Policy for WatchPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
         let caller = Caller(question.thread);
-        let Some(hidden) = named_path(caller, question).and_then(|path| hidden_channel(caller, &path)) else {
+        let path = named_path(caller, question);
+        // The other errors mean a bad pointer, or a caller that has been killed.
+        if path.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
+            self.note(
+                caller,
+                &BlockedAttempts { hosts: vec![OtherHost::Unknown], ..BlockedAttempts::default() },
+            );
+        }
+        let Some(hidden) = path.ok().flatten().and_then(|path| hidden_channel(caller, &path)) else {
             return Answer::Allow;
         };
-        let namespace = namespace_of(caller).unwrap_or(self.namespace);
-        if let Some(attempts) = lock(&ATTEMPTS).get_mut(&namespace) {
-            attempts.extend((attempts.len() < ATTEMPT_LIMIT).then_some(hidden));
-        }
+        self.note(caller, &BlockedAttempts { channels: [hidden].into(), ..BlockedAttempts::default() });
         Answer::Refuse(Errno::EACCES)
     }
 
     fn blocked(&self) -> BlockedAttempts {
-        let channels = lock(&ATTEMPTS).get(&self.namespace).cloned().unwrap_or_default();
-        BlockedAttempts { channels, ..BlockedAttempts::default() }
+        lock(&ATTEMPTS).get(&self.namespace).cloned().unwrap_or_default()
     }
 }
 
@@ -110,20 +127,24 @@ fn namespace_of(process: Caller) -> io::Result<u64> {
 }
 
 /// Returns the file that a call opens, or the socket that it addresses.
-fn named_path(caller: Caller, question: &Question) -> Option<PathBuf> {
+fn named_path(caller: Caller, question: &Question) -> io::Result<Option<PathBuf>> {
     let arguments = question.arguments;
     let [address, length] = match question.call {
         libc::SYS_connect => [arguments[1], arguments[2]],
         libc::SYS_sendto => [arguments[4], arguments[5]],
-        libc::SYS_sendmmsg | libc::SYS_sendmsg => caller.read_words(arguments[1]).ok()?,
+        libc::SYS_sendmmsg | libc::SYS_sendmsg => caller.read_words(arguments[1])?,
         call => {
-            let argument = calls::path_arguments().find(|argument| argument.call == call)?;
-            let given = caller.read_path(arguments[argument.position]).ok()?;
-            return (!names_descriptor(&given)).then(|| caller.locate(argument.folder(&arguments), &given));
+            let Some(argument) = calls::path_arguments().find(|argument| argument.call == call) else {
+                return Ok(None);
+            };
+            let given = caller.read_path(arguments[argument.position])?;
+            return Ok(
+                (!names_descriptor(&given)).then(|| caller.locate(argument.folder(&arguments), &given))
+            );
         }
     };
-    let Ok(Peer::Path(given)) = caller.read_peer(address, length) else { return None };
-    Some(caller.locate(libc::AT_FDCWD, &given))
+    let Peer::Path(given) = caller.read_peer(address, length)? else { return Ok(None) };
+    Ok(Some(caller.locate(libc::AT_FDCWD, &given)))
 }
 
 /// Returns the real path of a socket, a named pipe or a device file of the machine, unless the caller has one there too.
