@@ -8,13 +8,17 @@ use std::{fs, io};
 use fencelab_exec::trust::{AUTHORITY_NAME, BUNDLES, CA_VARIABLES};
 use fencelab_wire::tls::AuthorityId;
 
-use crate::exit::VerbError;
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::{output, scratch};
+
+const CERTIFICATE_END: &str = "-----END CERTIFICATE-----\n";
 
 /// Writes the file of `--ca`. That of an earlier run is replaced without `--force`.
 pub(crate) fn write(path: &Path, authority: AuthorityId, force: bool) -> Result<(), VerbError> {
-    let is_ours = path.is_file() && fs::read_to_string(path).is_ok_and(|text| is_own_certificate(&text));
-    output::write_authority(path, authority, force || is_ours)
+    let text = path.is_file().then(|| fs::read_to_string(path).ok()).flatten().unwrap_or_default();
+    let is_ours = !text.is_empty() && text.split_inclusive(CERTIFICATE_END).all(is_own_certificate);
+    output::check_writable(path, force || is_ours)?;
+    output::to_file(path, stand_in_certificates(authority).or_exit(ExitKind::System)?.as_bytes())
 }
 
 /// Returns whether a text is a certificate of the lab's authority, and nothing else.
@@ -27,23 +31,28 @@ fn is_own_certificate(text: &str) -> bool {
     String::from_utf8_lossy(&bytes).contains(AUTHORITY_NAME)
 }
 
+/// Returns what stands for a client's list of authorities: one certificate for its roots, and one for the others.
+fn stand_in_certificates(authority: AuthorityId) -> io::Result<String> {
+    Ok(authority.certificate()? + &authority.without_root().certificate()?)
+}
+
 /// Adds the lab's authority to those that a command trusts. A password script may need the others.
 pub(crate) fn trust(command: &mut Command) -> io::Result<()> {
     static VARIABLES: OnceLock<Vec<(&str, PathBuf)>> = OnceLock::new();
     let variables = match VARIABLES.get() {
         Some(variables) => variables,
-        None => variables(|_| AuthorityId::default()).map(|new| VARIABLES.get_or_init(|| new))?,
+        None => extended_variables().map(|new| VARIABLES.get_or_init(|| new))?,
     };
     command.envs(variables.clone());
     Ok(())
 }
 
-/// Returns each variable for authorities, with a copy of its file that also has the stand-in for that file.
-pub(crate) fn variables(stand_in: impl Fn(&Path) -> AuthorityId) -> io::Result<Vec<(&'static str, PathBuf)>> {
+/// Returns each variable for authorities, with a copy of its file that also has the lab's authority.
+fn extended_variables() -> io::Result<Vec<(&'static str, PathBuf)>> {
     let mut variables = Vec::new();
     for name in CA_VARIABLES {
         let file = file_of_variable(name).unwrap_or_default();
-        variables.push((name, extended_copy(&file, stand_in(&file))?));
+        variables.push((name, extended_copy(&file, AuthorityId::default())?));
     }
     Ok(variables)
 }
@@ -52,7 +61,7 @@ pub(crate) fn variables(stand_in: impl Fn(&Path) -> AuthorityId) -> io::Result<V
 pub(crate) fn extended_copy(file: &Path, authority: AuthorityId) -> io::Result<PathBuf> {
     let copy = scratch::folder_until_exit()?.join("authorities.pem");
     let others = fs::read(file).unwrap_or_default();
-    fs::write(&copy, [&others[..], b"\n", authority.certificate()?.as_bytes()].concat())?;
+    fs::write(&copy, [&others[..], b"\n", stand_in_certificates(authority)?.as_bytes()].concat())?;
     Ok(copy)
 }
 

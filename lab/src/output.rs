@@ -116,11 +116,12 @@ pub(crate) fn last_failure(
     Err(last)
 }
 
-/// Writes the certificate of an authority of this run.
-pub(crate) fn write_authority(path: &Path, authority: AuthorityId, force: bool) -> Result<(), VerbError> {
+/// Writes the certificate of the authority of this run.
+pub(crate) fn write_authority(path: &Path, force: bool) -> Result<(), VerbError> {
     check_writable(path, force)?;
-    let certificate =
-        authority.certificate().map_err(|error| anyhow!("cannot create the certificate: {error}"));
+    let certificate = AuthorityId::default()
+        .certificate()
+        .map_err(|error| anyhow!("cannot create the certificate: {error}"));
     to_file(path, certificate.or_exit(ExitKind::System)?.as_bytes())
 }
 

@@ -187,7 +187,7 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
         output::check_writable(path, args.force)?;
     }
     if let Some(path) = &args.ca {
-        output::write_authority(path, fencelab_wire::tls::AuthorityId::default(), args.force)?;
+        output::write_authority(path, args.force)?;
     }
     let mut machines = args.nodes.as_deref().map(Machine::load).transpose()?.unwrap_or_default();
     machines.extend(args.power.iter().cloned());

@@ -18,7 +18,7 @@ use fencelab_transcript::Map;
 
 use super::RecordArgs;
 use super::real_device::RecordedDevice;
-use super::trust::AuthorityFiles;
+use super::trust::{AuthorityFiles, OPENSSL_VARIABLE};
 use crate::client_login;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::{avoid_proxies, check_redirect, start_sandbox};
@@ -42,8 +42,8 @@ pub(super) struct Surroundings {
     names_proxy: bool,
     /// Whether the recorder is named as the command's HTTP proxy.
     is_proxied: bool,
-    /// The variables that let the command trust the recorder.
-    trust_variables: Vec<(&'static str, PathBuf)>,
+    /// The file by which a client of OpenSSL trusts the recorder.
+    authorities: Option<PathBuf>,
 }
 
 /// The part of the surroundings that belongs to one device.
@@ -111,13 +111,13 @@ impl Surroundings {
         };
         if is_tls {
             let files = AuthorityFiles::find(args, Some(command));
-            this.trust_variables = files.variables().or_exit(ExitKind::System)?;
+            this.authorities = Some(files.file_for_openssl().or_exit(ExitKind::System)?);
+            let mut bundles = bundles_of(&named_programs(&args.command));
+            // With the machine's network, the command still needs the system's authorities for other servers.
             if !has_host_network {
-                // The other variables would outrank the choice of a script, so their files are replaced instead.
-                this.trust_variables.retain(|(name, _)| *name == "SSL_CERT_FILE");
-                this.reach.bundles = bundles_of(&named_programs(&args.command));
-                this.reach.replacements = files.replacements().or_exit(ExitKind::System)?;
+                this.reach.bundles = std::mem::take(&mut bundles);
             }
+            this.reach.replacements = files.replacements(&bundles).or_exit(ExitKind::System)?;
         }
         for (args, address) in all.iter().zip(addresses) {
             let mut device = DeviceSurroundings::default();
@@ -238,7 +238,7 @@ impl Surroundings {
             );
             ssh.aim_at(&Vec::from_iter(places)).or_exit(ExitKind::System)?;
         }
-        keeper.envs(self.trust_variables.clone());
+        keeper.envs(self.authorities.iter().map(|file| (OPENSSL_VARIABLE, file)));
         if let Some(socket) = self.socket.filter(|_| self.is_proxied) {
             keeper.envs(PROXY_VARIABLES.map(|name| (name, format!("http://{socket}"))));
             for name in ["no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"] {

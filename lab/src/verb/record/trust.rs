@@ -20,6 +20,9 @@ use crate::{authority, client_login, input, scratch};
 /// The authority whose certificate `--ca` writes.
 pub(super) const OF_CA_OPTION: AuthorityId = AuthorityId(1);
 
+/// The only variable for authorities that fencelab sets. The others would outrank the choice of a script.
+pub(super) const OPENSSL_VARIABLE: &str = "SSL_CERT_FILE";
+
 /// Returns what the recorder needs to check the device in the command's place.
 pub(super) fn of_command(
     args: &RecordArgs,
@@ -101,21 +104,24 @@ impl AuthorityFiles {
         given.chain(own).collect()
     }
 
-    /// Returns a copy of each file but the system's that also has its stand-in, with the file that it is to cover in a sandbox.
-    pub(super) fn replacements(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+    /// Returns a copy of each file that also has its stand-in, with the file that it is to cover in a sandbox. Of the
+    /// system's files, only the `bundles` are included.
+    pub(super) fn replacements(&self, bundles: &BTreeSet<PathBuf>) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+        let own =
+            self.named.iter().chain(&self.usual).filter(|file| self.stand_in(file) != AuthorityId::default());
         let mut replacements = Vec::new();
-        for file in BTreeSet::from_iter(self.named.iter().chain(&self.usual)) {
-            let stand_in = self.stand_in(file);
-            if file.is_file() && stand_in != AuthorityId::default() {
-                replacements.push((authority::extended_copy(file, stand_in)?, file.clone()));
+        for file in BTreeSet::from_iter(own.chain(bundles).map(|file| real_path(file))) {
+            if file.is_file() {
+                replacements.push((authority::extended_copy(&file, self.stand_in(&file))?, file));
             }
         }
         Ok(replacements)
     }
 
-    /// Returns the variables by which the command finds the stand-ins of the usual files.
-    pub(super) fn variables(&self) -> io::Result<Vec<(&'static str, PathBuf)>> {
-        authority::variables(|file| self.stand_in(file))
+    /// Returns the file for [`OPENSSL_VARIABLE`].
+    pub(super) fn file_for_openssl(&self) -> io::Result<PathBuf> {
+        let file = authority::file_of_variable(OPENSSL_VARIABLE).unwrap_or_default();
+        authority::extended_copy(&file, self.stand_in(&file))
     }
 }
 

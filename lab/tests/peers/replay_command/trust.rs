@@ -152,6 +152,9 @@ fn an_authority_counts_only_in_the_list_that_has_it() {
             for recorder in [
                 String::new(),
                 format!("fencelab record --link https --device {address} --force -o off.jsonl --"),
+                format!(
+                    "fencelab record --link https --device {address} --force -o off.jsonl --host-network --"
+                ),
             ] {
                 let unset = "unset SSL_CERT_FILE REQUESTS_CA_BUNDLE CURL_CA_BUNDLE";
                 let run = shell(&fixture, &format!("{unset}; {variables} {recorder} ./off && touch worked"));
@@ -181,6 +184,39 @@ fn an_authority_that_has_expired_does_not_count() {
         record(&fixture, "https", &address, &format!("curl -sf --cacert {file} https://{address}/off"));
 
         assert_eq!(fixture.path("requests").exists(), is_reached, "{file}");
+    }
+}
+
+#[test]
+fn a_list_without_the_root_counts_only_for_a_client_that_accepts_it() {
+    let fixture = Fixture::new();
+    let request = "openssl req -x509 -newkey rsa:2048 -nodes";
+    let device = "-subj /CN=pdu -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
+    let make = format!(
+        "{request} -subj /CN=root -keyout root.key -out root.pem && \
+         {request} -subj /CN=site -CA root.pem -CAkey root.key -keyout site.key -out site.pem && \
+         {request} {device} -CA site.pem -CAkey site.key -keyout device.key -out leaf.pem && \
+         cat leaf.pem site.pem >device.pem"
+    );
+    shell(&fixture, &make).assert_success();
+
+    for ciphers in ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-SHA256"] {
+        let (_server, address) = serve(&fixture, ciphers);
+        let strict = format!("openssl s_client -verify_return_error -quiet -connect {address} -CAfile");
+        fixture.write_program(
+            "strict",
+            &format!("#!/bin/sh\nprintf 'GET /off HTTP/1.0\\r\\n\\r\\n' | {strict} $1\n"),
+        );
+
+        for (file, has_root) in [("leaf.pem", false), ("site.pem", false), ("root.pem", true)] {
+            let curl = format!("curl -sf https://{address}/off --cacert");
+            for (client, is_reached) in [(curl.as_str(), true), ("./strict", has_root)] {
+                let run = record(&fixture, "https", &address, &format!("{client} {file}"));
+
+                let was_reached = std::fs::remove_file(fixture.path("requests")).is_ok();
+                assert_eq!(was_reached, is_reached, "{ciphers}: {client} {file}: {}", run.text());
+            }
+        }
     }
 }
 

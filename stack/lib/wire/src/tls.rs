@@ -88,6 +88,15 @@ type LabAuthority = CertifiedIssuer<'static, KeyPair>;
 pub struct AuthorityId(pub usize);
 
 impl AuthorityId {
+    const WITHOUT_ROOT: usize = 1 << 16;
+
+    /// Returns its twin, whose certificate is signed by an authority that nobody knows. curl accepts a chain that ends
+    /// there, but Python before 3.13 does not.
+    #[must_use]
+    pub fn without_root(self) -> Self {
+        Self(self.0 | Self::WITHOUT_ROOT)
+    }
+
     /// Returns its certificate as PEM, for clients that verify servers.
     ///
     /// # Errors
@@ -104,18 +113,29 @@ impl AuthorityId {
         if let Some(issuer) = issuers.get(&self) {
             return Ok(Arc::clone(issuer));
         }
-        let issuer = Arc::new(CertifiedIssuer::self_signed(self.params()?, new_key()?)?);
+        let issuer = Arc::new(if self == self.without_root() {
+            CertifiedIssuer::signed_by(self.params()?, new_key()?, &*unknown_authority()?)?
+        } else {
+            CertifiedIssuer::self_signed(self.params()?, new_key()?)?
+        });
         issuers.insert(self, Arc::clone(&issuer));
         Ok(issuer)
     }
 
     fn params(self) -> Result<CertificateParams, rcgen::Error> {
         const NAME: &str = "fencelab, authority of one run";
-        match self.0 {
+        let mut params = match self.0 {
             0 => authority_params(NAME, BasicConstraints::Constrained(0)),
             number => authority_params(&format!("{NAME}, {number}"), BasicConstraints::Unconstrained),
-        }
+        }?;
+        params.use_authority_key_identifier_extension = self == self.without_root();
+        Ok(params)
     }
+}
+
+fn unknown_authority() -> Result<LabAuthority, rcgen::Error> {
+    let params = authority_params("fencelab, unknown authority", BasicConstraints::Constrained(0))?;
+    CertifiedIssuer::self_signed(params, new_key()?)
 }
 
 fn authority_params(common_name: &str, limit: BasicConstraints) -> Result<CertificateParams, rcgen::Error> {
@@ -164,9 +184,7 @@ fn sign(
     signers: &BTreeSet<AuthorityId>,
 ) -> Result<Vec<CertificateDer<'static>>, rcgen::Error> {
     let Some(first) = signers.first() else {
-        let unknown = authority_params("fencelab, unknown authority", BasicConstraints::Constrained(0))?;
-        let unknown = CertifiedIssuer::self_signed(unknown, new_key()?)?;
-        return Ok(vec![params.signed_by(key, &unknown)?.into()]);
+        return Ok(vec![params.signed_by(key, &*unknown_authority()?)?.into()]);
     };
 
     let mut chain = vec![params.signed_by(key, &**first.issuer()?)?.into()];

@@ -24,7 +24,7 @@ pub(super) struct DeviceCheck {
     result: Mutex<CheckResult>,
 }
 
-/// The content of one [`TrustSource`].
+/// Certificates that a client trusts.
 #[derive(Debug)]
 struct AuthorityList {
     roots: RootCertStore,
@@ -46,14 +46,38 @@ pub(super) struct CheckResult {
 }
 
 impl AuthorityList {
-    /// A file that cannot be read has no authority.
-    fn read(source: &TrustSource) -> Self {
-        let certificates =
-            Vec::from_iter(CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten());
+    /// Returns the roots of a source, and its other certificates. A file that cannot be read has neither.
+    ///
+    /// Only some clients accept a chain that ends before a root, so the stand-ins for the others have no root either.
+    fn read(source: &TrustSource) -> [Self; 2] {
+        let all = CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten();
+        let (roots, others) = all.partition(is_self_issued);
+        let twins = source.stand_ins.iter().map(|it| it.without_root()).collect();
+        [Self::new(roots, source.stand_ins.clone()), Self::new(others, twins)]
+    }
+
+    fn new(certificates: Vec<CertificateDer<'static>>, stand_ins: Vec<AuthorityId>) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().filter(|it| !is_out_of_date(it)).cloned());
-        Self { roots, certificates, stand_ins: source.stand_ins.clone() }
+        Self { roots, certificates, stand_ins }
     }
+}
+
+/// Returns the stand-ins for the roots of a source, and those for its other certificates, if it has any.
+pub(super) fn stand_ins_by_kind(source: &TrustSource) -> [Option<Vec<AuthorityId>>; 2] {
+    AuthorityList::read(source).map(|list| (!list.certificates.is_empty()).then_some(list.stand_ins))
+}
+
+/// rustls does not show the issuer of a certificate, but the subject of a root stands in it a second time.
+fn is_self_issued(certificate: &CertificateDer<'_>) -> bool {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates([certificate.clone()]);
+    // The length before a name tells it from the beginning of a longer one.
+    store
+        .roots
+        .iter()
+        .map(|root| [&[root.subject.len() as u8], &*root.subject].concat())
+        .any(|name| memchr::memmem::find_iter(certificate, &name).count() > 1)
 }
 
 /// rustls ignores the dates of an authority, but OpenSSL does not. Those of a server are checked before its issuer is.
@@ -84,7 +108,7 @@ impl DeviceCheck {
             names_authority: false,
         };
         Arc::new(Self {
-            lists: sources.iter().map(AuthorityList::read).collect(),
+            lists: sources.iter().flat_map(AuthorityList::read).collect(),
             algorithms: tls::provider().signature_verification_algorithms,
             result: result.into(),
         })

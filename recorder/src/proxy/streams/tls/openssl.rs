@@ -15,11 +15,12 @@ use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use super::super::DeviceAddress;
 use super::super::http::HttpTransport;
 use super::READ_BYTES;
+use super::device_check::stand_ins_by_kind;
 use crate::link::TrustSource;
 
 /// With `-brief`, only the device's bytes go to standard output. The others allow all that OpenSSL has.
 const OPTIONS: &str = "s_client -brief -nocommands -min_protocol TLSv1 -cipher ALL:@SECLEVEL=0 -legacy_server_connect \
-                       -partial_chain -no-CApath";
+                       -no-CApath";
 /// The time that the program has to send its last bytes.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The errors of verification that are only about the host's name or address (x509_vfy.h).
@@ -49,14 +50,21 @@ impl OpensslSide {
         address: &DeviceAddress,
         sources: &[TrustSource],
     ) -> Result<(Self, ServerCertificate, BTreeSet<AuthorityId>), OpensslError> {
-        let mut sources =
-            Vec::from_iter(sources.iter().filter(|source| has_certificate(&source.file))).into_iter();
+        let mut trials = Vec::new();
+        for source in sources {
+            let [roots, others] = stand_ins_by_kind(source);
+            trials.extend(roots.map(|stand_ins| (source.file.as_path(), "-CAfile", stand_ins)));
+            trials
+                .extend(others.map(|stand_ins| (source.file.as_path(), "-partial_chain -CAfile", stand_ins)));
+        }
+
+        let mut trials = trials.into_iter();
         loop {
-            let source = sources.next();
-            let file = source.map(|it| it.file.as_path());
-            let (mut side, kind) = Self::handshake(address, file).await?;
-            if kind != ServerCertificate::Untrusted || sources.as_slice().is_empty() {
-                return Ok((side, kind, source.iter().flat_map(|it| &it.stand_ins).copied().collect()));
+            let trial = trials.next();
+            let (mut side, kind) =
+                Self::handshake(address, trial.as_ref().map(|(file, options, _)| (*options, *file))).await?;
+            if kind != ServerCertificate::Untrusted || trials.as_slice().is_empty() {
+                return Ok((side, kind, trial.into_iter().flat_map(|(.., stand_ins)| stand_ins).collect()));
             }
             side.finish().await;
         }
@@ -64,12 +72,12 @@ impl OpensslSide {
 
     async fn handshake(
         address: &DeviceAddress,
-        bundle: Option<&Path>,
+        bundle: Option<(&str, &Path)>,
     ) -> Result<(Self, ServerCertificate), OpensslError> {
         let mut command = Command::new("openssl");
         command.args(OPTIONS.split(' ')).arg("-connect").arg(address.socket.to_string());
         match bundle {
-            Some(bundle) => command.arg("-CAfile").arg(bundle),
+            Some((options, file)) => command.args(options.split(' ')).arg(file),
             None => command.arg("-no-CAfile"),
         };
         let ip = address.socket.ip().to_string();
@@ -94,10 +102,6 @@ impl OpensslSide {
         let lines = read_handshake(log).await?;
         Ok((Self { child, input: Some(input), output }, judge(&lines, address.name.as_ref().unwrap_or(&ip))))
     }
-}
-
-fn has_certificate(file: &Path) -> bool {
-    std::fs::read_to_string(file).is_ok_and(|text| text.contains("CERTIFICATE-----"))
 }
 
 /// Returns the lines that the program prints up to the result of its verification.
