@@ -26,6 +26,25 @@ pub(crate) fn in_bytes(on: &[u8], off: &[u8], on_again: &[u8]) -> Option<Vec<u8>
     (third != on).then_some(third)
 }
 
+/// Returns whether the third state is also a valid mask of bits, which a correct agent has to read as on.
+pub(crate) fn may_show_on(on: &[u8], off: &[u8], third: &[u8]) -> bool {
+    let [Some(on_text), Some(off_text), Some(third_text)] = [on, off, third].map(as_text) else {
+        return on
+            .iter()
+            .zip(off)
+            .zip(third)
+            .any(|((on, off), third)| on != third && (on ^ off).count_ones() == 1);
+    };
+    let [on, off, third] = [on_text, off_text, third_text].map(pieces);
+    differing_words(&on, &off).into_iter().any(|(at, other)| {
+        let Some(third) = third.get(at).filter(|third| **third != on[at]) else { return false };
+        [10, 16].into_iter().any(|radix| match [on[at], off[other], third].map(|it| parse(it, radix)) {
+            [Some(on), Some(off), Some(_)] => (on ^ off).count_ones() == 1,
+            _ => false,
+        })
+    })
+}
+
 /// Returns a number that is neither of the two.
 pub(crate) fn in_number(on: i64, off: i64) -> i64 {
     let is_third = |number: &i64| *number != on && *number != off && keeps_bit([on, off, *number].map(Some));
@@ -55,14 +74,18 @@ fn in_text(on: &str, off: &str, on_again: &str) -> String {
     let changing = Vec::from_iter(changes(&on, &on_again).into_iter().flat_map(|(in_on, _)| in_on));
 
     let mut third = Vec::from_iter(on.iter().map(|piece| (*piece).to_owned()));
-    for (in_on, in_off) in changes(&on, &off) {
-        for (at, other) in words_in(&on, in_on).zip(words_in(&off, in_off)) {
-            if !changing.contains(&at) && on[at] != off[other] {
-                third[at] = third_word(on[at], off[other]);
-            }
-        }
+    for (at, other) in differing_words(&on, &off).into_iter().filter(|(at, _)| !changing.contains(at)) {
+        third[at] = third_word(on[at], off[other]);
     }
     third.concat()
+}
+
+/// Returns the positions of each word for on, and of the word for off in its place.
+fn differing_words(on: &[&str], off: &[&str]) -> Vec<(usize, usize)> {
+    let pairs = changes(on, off)
+        .into_iter()
+        .flat_map(|(in_on, in_off)| words_in(on, in_on).zip(words_in(off, in_off)));
+    pairs.filter(|(at, other)| on[*at] != off[*other]).collect()
 }
 
 fn words_in(pieces: &[&str], range: Range<usize>) -> impl Iterator<Item = usize> {
@@ -165,6 +188,21 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn only_a_third_state_that_is_a_valid_mask_may_show_on() {
+        for (on, off, expected) in [
+            ("mask=15", "mask=11", true),
+            ("mask=0F", "mask=0B", false),
+            ("1", "2", false),
+            ("On", "Off", false),
+        ] {
+            let third = third(on, off).unwrap();
+
+            assert_eq!(may_show_on(on.as_bytes(), off.as_bytes(), third.as_bytes()), expected, "{third}");
+        }
+        assert!(may_show_on(&[1, 0x0f], &[1, 0x0b], &[1, 0x0e]));
     }
 
     #[test]

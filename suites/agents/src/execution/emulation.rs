@@ -48,7 +48,8 @@ pub(crate) fn default_plug<T>(plugs: &[T]) -> Option<&T> {
 /// another, visible.
 ///
 /// A power command for the wrong plug shows only if it changes that plug. So on a healthy device, all others start in
-/// the state that the action would disturb. The default plug keeps the mixed states, so that a run has both.
+/// the state that the action would disturb. Only an agent's cases for the default plug of a described device keep the
+/// mixed states, because several known bugs need them. Those runs also switch the device's other plugs.
 pub(crate) fn initial_states<'a>(
     spec: &'a DeviceSpec,
     case: &'a Case,
@@ -56,7 +57,8 @@ pub(crate) fn initial_states<'a>(
     // The multiplication spreads a small seed over all bits. Each plug then takes one of those bits.
     let pattern = case.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let is_default = default_plug(&spec.plant.plugs).is_some_and(|(name, _)| *name == case.plug);
-    let disturbed = disturbed_state(case.action).filter(|_| case.faults.is_empty() && !is_default);
+    let is_mixed = !case.faults.is_empty() || is_default && !spec.is_draft() && !case.is_job;
+    let disturbed = disturbed_state(case.action).filter(|_| !is_mixed);
     spec.plant.plugs.iter().enumerate().map(move |(index, (plug, usual))| {
         let flipped = pattern >> (index % 61) & 1 == 1;
         let power = if *plug == case.plug || case.is_job && case.also.contains(plug) {

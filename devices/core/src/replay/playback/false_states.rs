@@ -3,7 +3,7 @@
 use super::{FalseState, Interruption, Playback, PlayedRequest};
 use crate::fault::FalseReport;
 use crate::plant::{Plant, Power};
-use crate::replay::Timeline;
+use crate::replay::{Timeline, third_state};
 
 /// The name of the error that stands for an unknown state if the answers have no place for one.
 const NO_STATE: &str = "no-state";
@@ -26,7 +26,10 @@ impl Playback {
                 if played.false_state.is_none() {
                     played.interruption = Some(Interruption::Error(NO_STATE.to_owned()));
                 }
-                None
+                let is_off =
+                    plant.plugs().get(self.plug_of(index, plant)).is_some_and(|it| it.power() == Power::Off);
+                (is_off && played.false_state.is_some_and(|state| timeline.may_show_on(state)))
+                    .then_some(Power::On)
             }
             FalseReport::Absent | FalseReport::State(..) | FalseReport::Number(_) | FalseReport::Empty => {
                 return;
@@ -54,8 +57,17 @@ impl Timeline {
         let on_again = at_on.filter(is_marked).last().unwrap_or(on);
 
         let state = FalseState::Third { on, off, on_again };
-        let answer = |index: usize| self.requests[index].answer.clone().unwrap_or_default().into_bytes();
-        (state.bytes(answer) != answer(on)).then_some(state)
+        (state.bytes(|index| self.answer_bytes(index)) != self.answer_bytes(on)).then_some(state)
+    }
+
+    fn may_show_on(&self, state: FalseState) -> bool {
+        let FalseState::Third { on, off, .. } = state else { return false };
+        let third = state.bytes(|index| self.answer_bytes(index));
+        third_state::may_show_on(&self.answer_bytes(on), &self.answer_bytes(off), &third)
+    }
+
+    fn answer_bytes(&self, index: usize) -> Vec<u8> {
+        self.requests[index].answer.clone().unwrap_or_default().into_bytes()
     }
 
     /// Returns the requests that equal one, and were answered at a power. Those for which the marks vouch come first.
