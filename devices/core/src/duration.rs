@@ -24,18 +24,28 @@ pub enum DurationError {
     TooLong(String),
 }
 
-/// Reads `<number><unit>`; units: `ns`, `us`, `ms`, `s`, `m`, `h`. Fractions of up to nine digits are allowed (`0.8s`).
+/// Reads `<number><unit>`; units: `ns`, `us`, `ms`, `s`, `m`, `h`. Fractions are allowed (`0.8s`).
 ///
 /// # Errors
 /// The number or the unit is missing or wrong, or the duration is longer than [`MAX`].
 pub fn parse(text: &str) -> Result<Duration, DurationError> {
     let text = text.trim();
-    // jiff needs a digit before the point.
-    let zero = if text.starts_with('.') { "0" } else { "" };
-    match SpanParser::new().parse_unsigned_duration(format!("{zero}{text}")) {
+    match SpanParser::new().parse_unsigned_duration(with_full_fraction(text)) {
         Ok(duration) if duration <= MAX => Ok(duration),
         Ok(_) => Err(DurationError::TooLong(text.to_owned())),
         Err(_) => Err(explain(text)),
+    }
+}
+
+/// Stored files may have `.5s`, `5.s` or a longer fraction. jiff needs a digit before the point, and one to nine after it.
+fn with_full_fraction(text: &str) -> String {
+    let Some((whole, rest)) = text.split_once('.') else { return text.to_owned() };
+    let unit = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    let fraction = &rest[..rest.len() - unit.len()];
+    if whole.is_empty() && fraction.is_empty() {
+        text.to_owned()
+    } else {
+        format!("0{whole}.{fraction:0<9.9}{unit}")
     }
 }
 
@@ -71,9 +81,16 @@ mod tests {
 
     #[test]
     fn reads_each_unit() {
-        for (text, ms) in
-            [("3s", 3000), ("0.8s", 800), ("500ms", 500), ("2m", 120_000), ("1h", 3_600_000), (".5s", 500)]
-        {
+        for (text, ms) in [
+            ("3s", 3000),
+            ("0.8s", 800),
+            ("500ms", 500),
+            ("2m", 120_000),
+            ("1h", 3_600_000),
+            (".5s", 500),
+            ("5.s", 5000),
+            ("0.250000000000s", 250),
+        ] {
             assert_eq!(parse(text), Ok(Duration::from_millis(ms)), "{text}");
         }
     }
@@ -90,7 +107,7 @@ mod tests {
     fn says_how_to_fix() {
         assert!(parse("3").unwrap_err().to_string().contains("`3s`"));
         assert!(parse("3 days").unwrap_err().to_string().contains("no unit of time"));
-        for bad in ["", "s", ".", "1.2.3s", "-1s", "soon"] {
+        for bad in ["", "s", ".", ".s", "1.2.3s", "-1s", "soon"] {
             assert_eq!(parse(bad), Err(DurationError::NoNumber(bad.to_owned())));
         }
         for bad in ["99999999999999999999999999999999999999999s", "1e9s"] {
