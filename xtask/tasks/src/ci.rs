@@ -92,7 +92,7 @@ mod tests {
         let names = |part| select(&steps::ALL.names(&SharedBuild::new([part])), None).unwrap();
         assert_eq!(names(CiPart::Test), ["quick tests"]);
         assert_eq!(names(CiPart::Searches), ["libraries", "build", "install", "tests"]);
-        assert_eq!(names(CiPart::Lab), ["libraries", "build", "install", "judges", "tests"]);
+        assert_eq!(names(CiPart::Lab), ["libraries", "build", "install", "tests", "judges"]);
         assert_eq!(
             names(CiPart::Cluster),
             ["libraries", "build", "install", "kdump", "tests", "pacemaker", "scenarios"]

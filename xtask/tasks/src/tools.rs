@@ -71,11 +71,17 @@ impl CargoTool {
         if fetch(self, &self.conda_prefix()) && self.find().is_some() {
             return Ok(());
         }
-        // A debug build compiles in a third of the time, and the tool mostly waits for other programs.
+        // A debug build compiles in a third of the time, and the tool mostly waits for other programs. The default features
+        // would add a second TLS library, with which nextest updates itself.
         let mut cargo = step::cargo();
-        cargo
-            .args(["install", "--locked", "--debug", "--version", self.version, self.name, "--root"])
-            .arg(own_root());
+        cargo.args([
+            "install",
+            "--locked",
+            "--debug",
+            "--no-default-features",
+            "--config=profile.dev.debug=false",
+        ]);
+        cargo.args(["--version", self.version, self.name, "--root"]).arg(own_root());
         // cargo takes the tool for a workspace, whose code is not ours to lint.
         step::run(&format!("tools: {}", self.name), cargo.env_remove("RUSTC_WORKSPACE_WRAPPER"))
     }

@@ -45,10 +45,10 @@ pub(super) const ALL: StepTree = InOrder(&[
     SideBySide(&[
         Step("packages", &[Packages], |_, _| package::try_out()),
         Step("kdump", &[Cluster], |name, _| stack::kdump(name)),
-        Step("judges", &[Lab], |name, _| judges::judge(name)),
     ]),
     Step("tests", WITH_NEXTEST, |name, build| build.list_tests(name)),
     SideBySide(&[
+        Step("judges", &[Lab], |name, _| judges::judge(name)),
         Step("docs", &[Lint], |name, build| lint::documentation(name, &build.options())),
         InOrder(&[
             Step("tests", WITH_NEXTEST, |name, _| run(name, &mut SharedBuild::nextest()?)),
