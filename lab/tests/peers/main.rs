@@ -22,6 +22,7 @@ mod machine;
 #[path = "../manual/peers.rs"]
 mod manual;
 mod network;
+mod new_bridged;
 mod new_certificates;
 mod new_snmp;
 mod ocf;

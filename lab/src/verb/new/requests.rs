@@ -20,6 +20,8 @@ pub(super) struct SentRequest {
     pub(super) words: Vec<String>,
     /// All of it but its numbers, with header fields and signs. A command may stand in those alone.
     shape: String,
+    /// Whether it is binary. Its text then has one word for each byte.
+    pub(super) is_frame: bool,
     is_answered: bool,
     pub(super) is_refused: bool,
 }
@@ -30,9 +32,16 @@ impl SentRequest {
             text: Vec::from_iter(text.split_whitespace()).join(" "),
             words: words(text),
             shape: shape(text),
+            is_frame: false,
             is_answered: false,
             is_refused: false,
         }
+    }
+
+    fn from_hex(hex: &str) -> Self {
+        let digits = Vec::from_iter(hex.chars().filter(|it| !it.is_whitespace()));
+        let text = Vec::from_iter(digits.chunks(2).map(String::from_iter)).join(" ");
+        Self { is_frame: true, ..Self::new(&text) }
     }
 
     /// Returns it as an indented line for a message. The recorder has masked its secrets.
@@ -68,6 +77,9 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
                     ..SentRequest::new(&format!("{first_line} {content}"))
                 });
             }
+            (_, MessageBody::Text(text)) if is_binary(text) => {
+                requests.push(SentRequest::from_hex(&data_encoding::HEXLOWER.encode(text.as_bytes())))
+            }
             (_, MessageBody::Text(text)) => {
                 typed += text;
                 let end = typed.rfind(['\r', '\n']).unwrap_or(0);
@@ -75,12 +87,7 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
                 requests.extend(lines.map(SentRequest::new));
                 typed.drain(..end);
             }
-            (_, MessageBody::Hex(bytes)) => {
-                let digits = Vec::from_iter(bytes.to_string().chars().filter(|it| !it.is_whitespace()));
-                requests.push(SentRequest::new(
-                    &Vec::from_iter(digits.chunks(2).map(String::from_iter)).join(" "),
-                ));
-            }
+            (_, MessageBody::Hex(hex)) => requests.push(SentRequest::from_hex(&hex.to_string())),
             (_, MessageBody::Object { protocol, value }) => {
                 requests.push(SentRequest::new(&describe(protocol, value)));
             }
@@ -88,6 +95,13 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
     }
     requests.extend((!typed.trim().is_empty()).then(|| SentRequest::new(&typed)));
     requests
+}
+
+/// A transcript stores a binary frame as text if its bytes happen to be valid UTF-8.
+fn is_binary(text: &str) -> bool {
+    const TYPED_CONTROLS: &str = "\r\n\t\x03\x04\x08\x1b\x7f";
+    text.len() > 1
+        && text.replace("\r\0", "").contains(|it: char| it.is_control() && !TYPED_CONTROLS.contains(it))
 }
 
 /// The requests of `status` for a spare plug. They are empty for an agent that has none.
@@ -234,6 +248,12 @@ pub(super) mod tests {
         assert!(status.are_same(&call("GET /3?s=ef&t=1700000002"), "99"));
         assert!(!status.are_same(&call("GET /99?s=ef&t=1700000001"), "99"));
         assert!(!status.are_same(&call("GET /98?s=ef&t=1700000001"), "99"));
+    }
+
+    #[test]
+    fn a_frame_is_binary_even_if_it_is_valid_text() {
+        assert!(is_binary("\0\x01\0\0\0\x06\x01\x05\0\n\0\0"));
+        assert!(!["off 3\r\0", "\x1b[A\r\n", "\x01"].into_iter().any(is_binary));
     }
 
     #[test]

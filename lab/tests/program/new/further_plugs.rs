@@ -59,6 +59,18 @@ fn a_number_whose_plug_does_not_obey_is_no_plug() {
 }
 
 #[test]
+fn a_further_number_of_on_is_a_plug_only_in_a_list() {
+    for (joint, exit) in [("%20", Exit::Success), (",", Exit::Findings)] {
+        let site =
+            Site::with_strip(&[(r"PUT /outlets/(?<plug>\d+)'", r"PUT /outlets/(?<plug>\d+)((,|%20| )6)?'")]);
+        add_plug(&site, "on");
+        site.fixture.edit("fence_web", "$plug,6", &format!("${{plug}}{joint}6"));
+
+        site.run(AGREED).assert_exit(exit);
+    }
+}
+
+#[test]
 fn a_plug_that_follows_the_spare_plug_is_found_without_a_list() {
     let site = with_lists();
     site.fixture.edit("fence_web", "status list-status", "status");

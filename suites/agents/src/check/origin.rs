@@ -78,9 +78,8 @@ pub(crate) fn invented_result(case: &Case, played: &PlayedCase) -> Option<CheckR
 /// Returns what is invented about a whole case, whatever the agent asks.
 fn invented_setting(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> Option<Invention> {
     match case.login {
-        LoginKind::WrongPassword | LoginKind::UnknownUser
-            if !protocol::is_checked(spec, case.login) || spec.is_draft() && was_let_in(run) =>
-        {
+        login if !protocol::is_checked(spec, login) => Some(Invention::UncheckedLogin),
+        LoginKind::WrongPassword | LoginKind::UnknownUser if spec.is_draft() && was_let_in(run) => {
             Some(Invention::UncheckedLogin)
         }
         LoginKind::NoRights if no_rights::is_invented(spec) => Some(Invention::NoRights),

@@ -121,7 +121,9 @@ pub(crate) fn is_checked(spec: &DeviceSpec, login: LoginKind) -> bool {
     match login {
         LoginKind::WrongPassword => !unchecked.contains(&LoginPart::Password),
         LoginKind::UnknownUser => !unchecked.contains(&LoginPart::User),
-        LoginKind::Right | LoginKind::LowPrivilege | LoginKind::NoRights => true,
+        // A draft that lets anybody in cannot know what a privilege allows, for example in a bridged request.
+        LoginKind::LowPrivilege => unchecked.is_empty(),
+        LoginKind::Right | LoginKind::NoRights => true,
     }
 }
 

@@ -81,6 +81,8 @@ impl Session<'_> {
         }
 
         suspects.retain(|suspect| usual.iter().all(|it| it.peer.word != suspect.peer.word));
+        // Most plugs are on anyway, and many devices take a delay for `on` alone.
+        suspects.retain(|suspect| state == Power::Off || suspect.peer.is_in_list);
         for suspect in &suspects {
             let shown = suspect.name.as_ref().map(|name| self.status(name).state());
             // Many agents report off for a plug that does not exist.
@@ -137,7 +139,10 @@ impl Session<'_> {
                         .as_ref()
                         .is_some_and(|it| it.trim_start_matches('0').is_empty() && !listed.contains(it));
                     suspects.push(Suspect {
-                        peer: PlugPeer { is_in_list: peer.is_in_list && !is_value, ..peer },
+                        peer: PlugPeer {
+                            is_in_list: peer.is_in_list && !is_value && !request.is_frame,
+                            ..peer
+                        },
                         name: name.filter(|name| !is_value && is_askable(name)),
                         request: request.clone(),
                     });
