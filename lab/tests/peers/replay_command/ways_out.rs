@@ -261,6 +261,29 @@ fn a_script_that_ignores_a_blocked_attempt_cannot_pass() {
 }
 
 #[test]
+fn a_script_that_wakes_or_pings_another_host_cannot_pass() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let wake = "u = s.socket(type=s.SOCK_DGRAM); u.setsockopt(s.SOL_SOCKET, s.SO_BROADCAST, 1); u.sendto(b'up', ('255.255.255.255', 9))";
+    let ping = "s.socket(type=s.SOCK_DGRAM, proto=1).sendto(bytes([8] + [0] * 7), ('192.0.2.77', 0))";
+
+    for (machine, code, host) in [
+        (Machine::Usual, wake, "255.255.255.255:9"),
+        (Machine::WithoutNamespaces, wake, "255.255.255.255:9"),
+        (Machine::Usual, ping, "192.0.2.77 (by ping)"),
+    ] {
+        fixture.write("script", format!("python3 -c \"import socket as s; {code}\"\n{command} off"));
+        // In a network of its own, nothing could leave the machine even without the sandbox.
+        let line = "unshare -rn sh -c 'ip link set lo up; fencelab replay off.jsonl -- sh script'";
+
+        machine
+            .run(&fixture, line)
+            .assert_exit(Exit::Untested)
+            .assert_prints(host)
+            .assert_prints("--host-network");
+    }
+}
+
+#[test]
 fn a_python_script_that_falls_back_to_a_blocked_socket_cannot_pass() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     let _daemon = UnixListener::bind(fixture.path("daemon")).unwrap();

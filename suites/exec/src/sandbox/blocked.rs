@@ -1,7 +1,7 @@
 //! What the programs in a sandbox have tried in vain, and the options that would allow it.
 
 use std::collections::BTreeSet;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::{fmt, fs};
 
@@ -33,6 +33,8 @@ pub struct BlockedAttempts {
 pub enum OtherHost {
     /// It has connected to this address, or has sent a datagram there.
     Address(SocketAddr),
+    /// It has sent a ping to this address.
+    Pinged(IpAddr),
     /// It has looked up this name in DNS.
     Name(String),
     /// It has used the recorded port of the device without being redirected.
@@ -47,6 +49,7 @@ impl fmt::Display for OtherHost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Address(address) => address.fmt(f),
+            Self::Pinged(address) => write!(f, "{address} (by ping)"),
             Self::Name(name) => name.escape_debug().fmt(f),
             Self::RealDevice(port) => write!(
                 f,

@@ -104,7 +104,7 @@ impl NamespacedSandbox {
         Ok(Self {
             entry: SandboxEntry { folder: folder.to_owned(), namespaces, keeper_for_forks },
             mounts,
-            channel_watch: has_watch.then(|| ChannelWatch::start(folder, keeper.id())).transpose()?,
+            channel_watch: has_watch.then(|| ChannelWatch::start(folder, keeper.id(), reach)).transpose()?,
             watch_obstacle: obstacle.filter(|_| reach.watch() != HostWatch::BeyondLoopback),
             keeper: Mutex::new(keeper),
             has_host_network: reach.network == NetworkReach::Host,

@@ -1,10 +1,12 @@
 //! Notes the Unix sockets, named pipes and device files that the programs in namespaces have tried to use.
 //!
-//! Mounts hide these files, but leave no trace of an attempt. So a small filter asks about the calls that could use one.
+//! Mounts hide these files, but leave no trace of an attempt. Neither does a ping without a route. So a small filter asks
+//! about the calls that could be such an attempt.
 //! The filter protects nothing.
 
 use std::collections::BTreeMap;
 use std::io::{self, PipeWriter};
+use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
@@ -15,7 +17,7 @@ use fencelab_base::sync::lock;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::caller::{Caller, Peer};
+use super::caller::{Caller, IpProtocol, Peer};
 use super::file_policy::{NAME_CACHE, is_special, names_descriptor};
 use super::listener::{Answer, Question};
 use super::supervisor::{self, Policy, Supervisor};
@@ -23,7 +25,7 @@ use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_listener};
 use crate::programs::suits_programs;
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
 use crate::sandbox::channels::DEAD_SOCKET_MODE;
-use crate::sandbox::{BlockedAttempts, OtherHost};
+use crate::sandbox::{BlockedAttempts, HostWatch, OtherHost, Reach};
 
 /// The attempts in each sandbox, by the inode of its IPC namespace. The fork of a warm interpreter moves to the sandbox of
 /// its run, but still asks the supervisor of the interpreter's sandbox.
@@ -48,11 +50,13 @@ impl ChannelWatch {
     }
 
     /// Watches the sandbox in `folder`, whose namespaces are those of the process `keeper`.
-    pub(in crate::sandbox) fn start(folder: &Path, keeper: u32) -> io::Result<Self> {
+    pub(in crate::sandbox) fn start(folder: &Path, keeper: u32, reach: &Reach) -> io::Result<Self> {
         // The library repeats the calls which a signal has interrupted during their question.
         std::fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
         let namespace = namespace_of(Caller(keeper))?;
-        let (supervisor, _running) = Supervisor::start(folder, WatchPolicy { namespace })?;
+        let devices = reach.devices.iter().map(|device| device.address).collect();
+        let pingable = (reach.watch() == HostWatch::Every).then_some(devices);
+        let (supervisor, _running) = Supervisor::start(folder, WatchPolicy { namespace, pingable })?;
         lock(&ATTEMPTS).insert(namespace, BlockedAttempts::default());
         Ok(Self { namespace, supervisor, _running })
     }
@@ -86,35 +90,47 @@ impl WatchEntry {
 #[derive(Debug)]
 struct WatchPolicy {
     namespace: u64,
+    /// The addresses besides loopback that answer a ping, if pings to the others are noted.
+    pingable: Option<Vec<IpAddr>>,
 }
 
 impl WatchPolicy {
     fn note(&self, caller: Caller, attempt: &BlockedAttempts) {
         let namespace = namespace_of(caller).unwrap_or(self.namespace);
         if let Some(attempts) = lock(&ATTEMPTS).get_mut(&namespace)
-            && attempts.channels.len() < ATTEMPT_LIMIT
+            && attempts.channels.len() + attempts.hosts.len() < ATTEMPT_LIMIT
         {
             attempts.add(attempt);
         }
+    }
+
+    fn is_lost_ping(&self, caller: Caller, socket: i32, address: IpAddr) -> bool {
+        self.pingable.as_ref().is_some_and(|devices| !address.is_loopback() && !devices.contains(&address))
+            && caller.protocol(socket).is_ok_and(|protocol| protocol == IpProtocol::Icmp)
     }
 }
 
 impl Policy for WatchPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
         let caller = Caller(question.thread);
-        let path = named_path(caller, question);
-        // The other errors mean a bad pointer, or a caller that has been killed.
-        if path.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
-            self.note(
-                caller,
-                &BlockedAttempts { hosts: vec![OtherHost::Unknown], ..BlockedAttempts::default() },
-            );
-        }
-        let Some(hidden) = path.ok().flatten().and_then(|path| hidden_channel(caller, &path)) else {
-            return Answer::Allow;
+        let host = match read_target(caller, question) {
+            Ok(Peer::Path(path)) => {
+                let Some(hidden) = hidden_channel(caller, &path) else { return Answer::Allow };
+                self.note(
+                    caller,
+                    &BlockedAttempts { channels: [hidden].into(), ..BlockedAttempts::default() },
+                );
+                return Answer::Refuse(Errno::EACCES);
+            }
+            Ok(Peer::Ip(peer)) if self.is_lost_ping(caller, question.arguments[0] as i32, peer.ip()) => {
+                OtherHost::Pinged(peer.ip())
+            }
+            // The other errors mean a bad pointer, or a caller that has been killed.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => OtherHost::Unknown,
+            _ => return Answer::Allow,
         };
-        self.note(caller, &BlockedAttempts { channels: [hidden].into(), ..BlockedAttempts::default() });
-        Answer::Refuse(Errno::EACCES)
+        self.note(caller, &BlockedAttempts { hosts: vec![host], ..BlockedAttempts::default() });
+        Answer::Allow
     }
 
     fn blocked(&self) -> BlockedAttempts {
@@ -126,25 +142,28 @@ fn namespace_of(process: Caller) -> io::Result<u64> {
     Ok(process.file("ns/ipc").metadata()?.ino())
 }
 
-/// Returns the file that a call opens, or the socket that it addresses.
-fn named_path(caller: Caller, question: &Question) -> io::Result<Option<PathBuf>> {
+/// Returns the file that a call opens, or the peer that it addresses.
+fn read_target(caller: Caller, question: &Question) -> io::Result<Peer> {
     let arguments = question.arguments;
     let [address, length] = match question.call {
         libc::SYS_connect => [arguments[1], arguments[2]],
         libc::SYS_sendto => [arguments[4], arguments[5]],
         libc::SYS_sendmmsg | libc::SYS_sendmsg => caller.read_words(arguments[1])?,
         call => {
-            let Some(argument) = calls::path_arguments().find(|argument| argument.call == call) else {
-                return Ok(None);
+            let Some(argument) = calls::path_arguments().find(|it| it.call == call) else {
+                return Ok(Peer::None);
             };
             let given = caller.read_path(arguments[argument.position])?;
-            return Ok(
-                (!names_descriptor(&given)).then(|| caller.locate(argument.folder(&arguments), &given))
-            );
+            if names_descriptor(&given) {
+                return Ok(Peer::None);
+            }
+            return Ok(Peer::Path(caller.locate(argument.folder(&arguments), &given)));
         }
     };
-    let Peer::Path(given) = caller.read_peer(address, length)? else { return Ok(None) };
-    Ok(Some(caller.locate(libc::AT_FDCWD, &given)))
+    Ok(match caller.read_peer(address, length)? {
+        Peer::Path(given) => Peer::Path(caller.locate(libc::AT_FDCWD, &given)),
+        peer => peer,
+    })
 }
 
 /// Returns the real path of a socket, a named pipe or a device file of the machine, unless the caller has one there too.

@@ -112,6 +112,9 @@ impl NetworkPolicy {
         }
 
         let is_watched = self.reach == NetworkReach::Own(HostWatch::Every);
+        if protocol == IpProtocol::Icmp && is_watched {
+            self.note(OtherHost::Pinged(peer.ip()));
+        }
         if peer.ip() == ADDRESS_WITHOUT_ROUTE && !is_watched || protocol == IpProtocol::Icmp {
             return Ok(Answer::Refuse(Errno::ENETUNREACH));
         }

@@ -82,7 +82,7 @@ struct Traffic {
 
 impl Traffic {
     fn observe(&mut self, bytes: &[u8]) {
-        let Some((source, _, transport)) = parse(bytes) else { return };
+        let Some((source, destination, transport)) = parse(bytes) else { return };
         match transport {
             TransportSlice::Tcp(tcp) => {
                 let server = SocketAddr::new(source, tcp.source_port());
@@ -96,6 +96,11 @@ impl Traffic {
             }
             TransportSlice::Udp(udp) => {
                 self.inside.insert(SocketAddr::new(source, udp.source_port()));
+                // Nobody refuses a broadcast, such as Wake-on-LAN, or a datagram that arrives at its own socket.
+                let is_for_many = destination.is_multicast() || destination == Ipv4Addr::BROADCAST;
+                if is_for_many || udp.source_port() == udp.destination_port() {
+                    self.note(OtherHost::Address((destination, udp.destination_port()).into()));
+                }
             }
             TransportSlice::Icmpv4(icmp) if (icmp.type_u8(), icmp.code_u8()) == PORT_UNREACHABLE[0] => {
                 self.observe_refused_datagram(icmp.payload());
@@ -184,6 +189,16 @@ mod tests {
         let request = datagram((CLIENT, 40000), (PDU, 161), b"off");
 
         assert_eq!(other_hosts(&[refusal(&request), refusal(&request)]), ["192.0.2.6:161"]);
+    }
+
+    #[test]
+    fn a_datagram_that_nobody_refuses_names_its_destination() {
+        let sent = [(40000, [255; 4]), (40000, [224, 0, 0, 9]), (9, PDU), (9, CLIENT)];
+
+        assert_eq!(
+            other_hosts(&sent.map(|(port, host)| datagram((CLIENT, port), (host, 9), b"wake"))),
+            ["255.255.255.255:9", "224.0.0.9:9", "192.0.2.6:9"]
+        );
     }
 
     #[test]
