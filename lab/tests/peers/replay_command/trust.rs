@@ -221,6 +221,36 @@ fn a_list_without_the_root_counts_only_for_a_client_that_accepts_it() {
 }
 
 #[test]
+fn a_trusted_certificate_vouches_for_another_only_as_openssl_allows() {
+    let fixture = Fixture::new();
+    let request = "openssl req -x509 -newkey rsa:2048 -nodes";
+    let no_authority = "-addext basicConstraints=CA:FALSE";
+    let device = format!(
+        "-subj /CN=pdu -addext subjectAltName=IP:127.0.0.1 {no_authority} -keyout device.key -out device.pem"
+    );
+    let make = format!(
+        "{request} -subj /CN=neighbour {no_authority} -keyout neighbour.key -out neighbour.pem && \
+         {request} -subj /CN=root -keyout root.key -out root.pem && \
+         {request} -subj /CN=site -CA root.pem -CAkey root.key -keyout site.key -out site.pem && cat root.pem >>site.pem"
+    );
+    shell(&fixture, &make).assert_success();
+
+    for (signer, is_reached) in [("neighbour", false), ("site", true)] {
+        shell(&fixture, &format!("{request} {device} -CA {signer}.pem -CAkey {signer}.key")).assert_success();
+        let (_server, address) = serve(&fixture, "ECDHE-RSA-AES128-GCM-SHA256");
+        let python = format!("import urllib.request as u; u.urlopen('https://{address}/off')");
+        fixture.write_program(
+            "off",
+            &format!("#!/bin/sh\nSSL_CERT_FILE={signer}.pem python3 -c \"{python}\"\n"),
+        );
+
+        let run = record(&fixture, "https", &address, "./off");
+
+        assert_eq!(fixture.path("requests").exists(), is_reached, "{signer}: {}", run.text());
+    }
+}
+
+#[test]
 fn a_secret_of_a_script_is_in_no_file_and_the_replay_passes() {
     let fixture = Fixture::new();
     let (_server, address) = serve(&fixture, "plain");

@@ -3,6 +3,7 @@
 //! The client then gets a certificate with the same flaw, and decides by itself. So `curl -k` still works.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_wire::tls::{self, AuthorityId, ServerCertificate};
@@ -14,12 +15,14 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
+use super::openssl;
 use crate::link::TrustSource;
 
 /// The verifier for one connection.
 #[derive(Debug)]
 pub(super) struct DeviceCheck {
-    lists: Vec<AuthorityList>,
+    /// The roots of each source, and its other certificates.
+    lists: Vec<[AuthorityList; 2]>,
     algorithms: WebPkiSupportedAlgorithms,
     result: Mutex<CheckResult>,
 }
@@ -31,6 +34,8 @@ struct AuthorityList {
     /// The certificates of those authorities. One of them may be the device's own.
     certificates: Vec<CertificateDer<'static>>,
     stand_ins: Vec<AuthorityId>,
+    /// The file that has them.
+    file: PathBuf,
 }
 
 /// What a handshake has shown.
@@ -53,13 +58,17 @@ impl AuthorityList {
         let all = CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten();
         let (roots, others) = all.partition(is_self_issued);
         let twins = source.stand_ins.iter().map(|it| it.without_root()).collect();
-        [Self::new(roots, source.stand_ins.clone()), Self::new(others, twins)]
+        [Self::new(source, roots, source.stand_ins.clone()), Self::new(source, others, twins)]
     }
 
-    fn new(certificates: Vec<CertificateDer<'static>>, stand_ins: Vec<AuthorityId>) -> Self {
+    fn new(
+        source: &TrustSource,
+        certificates: Vec<CertificateDer<'static>>,
+        stand_ins: Vec<AuthorityId>,
+    ) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().filter(|it| !is_out_of_date(it)).cloned());
-        Self { roots, certificates, stand_ins }
+        Self { roots, certificates, stand_ins, file: source.file.clone() }
     }
 }
 
@@ -108,7 +117,7 @@ impl DeviceCheck {
             names_authority: false,
         };
         Arc::new(Self {
-            lists: sources.iter().flat_map(AuthorityList::read).collect(),
+            lists: sources.iter().map(AuthorityList::read).collect(),
             algorithms: tls::provider().signature_verification_algorithms,
             result: result.into(),
         })
@@ -156,7 +165,7 @@ impl ServerCertVerifier for DeviceCheck {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let roots = self.lists.iter().flat_map(|list| &list.roots.roots);
+        let roots = self.lists.iter().flatten().flat_map(|list| &list.roots.roots);
         let mut subjects = roots.map(|root| &*root.subject).filter(|subject| !subject.is_empty());
         let names_authority = subjects.any(|subject| {
             others
@@ -165,12 +174,18 @@ impl ServerCertVerifier for DeviceCheck {
                 .any(|certificate| memchr::memmem::find(certificate, subject).is_some())
         });
         let (mut certificate, mut signers) = (ServerCertificate::Untrusted, BTreeSet::new());
-        for list in &self.lists {
-            // The name does not depend on the list, so all lists that trust the device agree on the kind.
-            let kind = self.judge(list, (leaf, others), name, now);
-            if kind != ServerCertificate::Untrusted {
-                certificate = kind;
-                signers.extend(&list.stand_ins);
+        for lists in &self.lists {
+            // A client completes a short chain from its own file.
+            let intermediates = [others, &lists[1].certificates].concat();
+            for list in lists {
+                // The name does not depend on the list, so all lists that trust the device agree on the kind.
+                let kind = self.judge(list, (leaf, &intermediates), name, now);
+                // rustls ignores the limits of a trusted certificate, for example that it is no authority at all.
+                if kind != ServerCertificate::Untrusted && !openssl::refuses_chain(&list.file, leaf, others) {
+                    certificate = kind;
+                    signers.extend(&list.stand_ins);
+                    break;
+                }
             }
         }
         *self.result.lock().unwrap_or_else(PoisonError::into_inner) =

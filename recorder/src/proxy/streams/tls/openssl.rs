@@ -3,12 +3,14 @@
 //! A program needs nothing at build time, unlike the library, and fencelab still starts on a machine without it.
 
 use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, Write};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
 use fencelab_wire::tls::{AuthorityId, ServerCertificate};
+use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 
@@ -102,6 +104,28 @@ impl OpensslSide {
         let lines = read_handshake(log).await?;
         Ok((Self { child, input: Some(input), output }, judge(&lines, address.name.as_ref().unwrap_or(&ip))))
     }
+}
+
+/// Returns whether OpenSSL refuses the chain of a server by this file of authorities, whatever its name. A machine without
+/// the program refuses nothing, and leaves the decision to rustls.
+pub(super) fn refuses_chain(
+    authorities: &Path,
+    leaf: &CertificateDer<'_>,
+    others: &[CertificateDer<'_>],
+) -> bool {
+    let Ok(mut chain) = tempfile::NamedTempFile::new() else { return true };
+    for certificate in [leaf].into_iter().chain(others) {
+        let code = data_encoding::BASE64_MIME.encode(certificate);
+        if write!(chain, "-----BEGIN CERTIFICATE-----\n{code}-----END CERTIFICATE-----\n").is_err() {
+            return true;
+        }
+    }
+
+    let mut verify = std::process::Command::new("openssl");
+    verify.args("verify -purpose sslserver -partial_chain -no-CApath -CAfile".split(' ')).arg(authorities);
+    verify.arg("-untrusted").args([chain.path(); 2]);
+    verify.env("OPENSSL_CONF", "/dev/null").env("SSL_CERT_DIR", "/dev/null").process_group(0);
+    verify.output().is_ok_and(|output| !output.status.success())
 }
 
 /// Returns the lines that the program prints up to the result of its verification.
