@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use fencelab_devices::DeviceLogin;
 use fencelab_exec::programs::find_program;
 use fencelab_recorder::run::RecordedCommand;
 
@@ -103,13 +104,20 @@ pub(super) fn logins_in_scripts(command: &RecordedCommand) -> Vec<FoundLogin> {
 
     let mut logins = Vec::new();
     for file in files {
-        let script = RecordedCommand::new(&["sh".to_owned(), "-c".to_owned(), expand(&file.text, &values)]);
-        let login = options::of_tools(&script);
+        let script = expand(&file.text, &values).replace("\\\n", " ");
+        let mut login = login_of_code(&script);
+        // A letter may belong to a later program, as in `sort -k 2`.
+        let of_commands = Vec::from_iter(script.split(['\n', '|', ';', '&']).map(login_of_code));
+        login.0.retain(|key, _| key == "password" || of_commands.iter().any(|it| it.get(key).is_some()));
         if login.get("password").is_some_and(|password| !password.starts_with('$')) {
             logins.push(FoundLogin { source: LoginSource::Script { name: file.name() }, login });
         }
     }
     logins
+}
+
+fn login_of_code(code: &str) -> DeviceLogin {
+    options::of_tools(&RecordedCommand::new(&["sh", "-c", code].map(str::to_owned)))
 }
 
 /// Returns a script without its comments, and with the known values in place of `$NAME` and `${NAME}`.
@@ -189,6 +197,27 @@ mod tests {
             ("{\"key\": \"wal nut\"}", "key"),
         ] {
             assert!(labelled_words(text).contains(&(label, "wal nut")), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_option_of_a_later_program_is_no_part_of_the_login() {
+        for (rest, key) in [("| sort -k 2", None), ("\nssh-agent -k", None), ("\\\n -k hazel", Some("hazel"))]
+        {
+            let script = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&script, format!("#!/bin/sh\nipmitool -P walnut power off {rest} true\n"))
+                .unwrap();
+
+            let found = logins_in_scripts(&RecordedCommand::new(&[
+                "sh".to_owned(),
+                script.path().display().to_string(),
+            ]));
+
+            assert_eq!(
+                (found[0].login.get("password"), found[0].login.get("kg")),
+                (Some("walnut"), key),
+                "{rest}"
+            );
         }
     }
 
