@@ -289,7 +289,7 @@ fn as_range(plugs: &[SnmpPlug], name: &PlugName) -> Option<(String, Power)> {
     let (_, fixed) = name.numbers.split_last()?;
     for (plug, number) in plugs.iter().zip(1..) {
         let wanted: Vec<u32> = fixed.iter().copied().chain([number]).collect();
-        if plug.numbers != wanted || plug.power != power || plug.name != name.with(&wanted) {
+        if plug.numbers != wanted || plug.power != power {
             return None;
         }
     }
@@ -302,7 +302,11 @@ fn as_range(plugs: &[SnmpPlug], name: &PlugName) -> Option<(String, Power)> {
         }
         text.push_str(around);
     }
-    (!name.around.iter().any(|around| around.contains(['{', '}']))).then_some((text, power))
+    // A pattern has no leading zeros.
+    let is_spelled =
+        |(plug, number): (&SnmpPlug, u32)| text.replace("{plug}", &number.to_string()) == plug.name;
+    let has_braces = name.around.iter().any(|around| around.contains(['{', '}']));
+    (!has_braces && plugs.iter().zip(1..).all(is_spelled)).then_some((text, power))
 }
 
 fn add_orders(object: &mut Table, kind: &str, control: &ControlObject) {
