@@ -4,13 +4,15 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
 use fencelab_wire::describe::describe;
 
 use crate::dialogue::is_http;
 
 /// A word of this length with a digit is taken for an id or a time, even if two calls had the same.
 const LONG_WORD: usize = 6;
+/// Fewer printable bytes in a frame are taken for numbers.
+const SHORTEST_NAME: usize = 4;
 const QUOTED_CHARS: usize = 200;
 
 /// One request of an agent.
@@ -20,7 +22,7 @@ pub(super) struct SentRequest {
     pub(super) words: Vec<String>,
     /// All of it but its numbers, with header fields and signs. A command may stand in those alone.
     shape: String,
-    /// Whether it is binary. Its text then has one word for each byte.
+    /// Whether it is binary.
     pub(super) is_frame: bool,
     is_answered: bool,
     pub(super) is_refused: bool,
@@ -38,15 +40,21 @@ impl SentRequest {
         }
     }
 
-    fn from_hex(hex: &str) -> Self {
-        let digits = Vec::from_iter(hex.chars().filter(|it| !it.is_whitespace()));
-        let text = Vec::from_iter(digits.chunks(2).map(String::from_iter)).join(" ");
-        Self { is_frame: true, ..Self::new(&text) }
+    /// Gives each byte a word.
+    fn from_frame(frame: &RecordedBytes) -> Self {
+        let words = Vec::from_iter(frame.0.iter().map(|byte| RecordedBytes(vec![*byte]).to_string()));
+        Self { is_frame: true, ..Self::new(&words.join(" ")) }
     }
 
     /// Returns it as an indented line for a message. The recorder has masked its secrets.
     pub(super) fn quote(&self) -> String {
         format!("\n  > {}", String::from_iter(self.text.chars().take(QUOTED_CHARS)))
+    }
+
+    /// Returns whether another request differs from it in nothing but numbers.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        self.words.len() == other.words.len()
+            && self.words.iter().zip(&other.words).all(|(a, b)| is_alike(a, b))
     }
 
     pub(super) fn has_words(&self, part: &[String]) -> bool {
@@ -78,7 +86,7 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
                 });
             }
             (_, MessageBody::Text(text)) if is_binary(text) => {
-                requests.push(SentRequest::from_hex(&data_encoding::HEXLOWER.encode(text.as_bytes())))
+                requests.push(SentRequest::from_frame(&text.as_bytes().into()))
             }
             (_, MessageBody::Text(text)) => {
                 typed += text;
@@ -87,7 +95,7 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
                 requests.extend(lines.map(SentRequest::new));
                 typed.drain(..end);
             }
-            (_, MessageBody::Hex(hex)) => requests.push(SentRequest::from_hex(&hex.to_string())),
+            (_, MessageBody::Hex(frame)) => requests.push(SentRequest::from_frame(frame)),
             (_, MessageBody::Object { protocol, value }) => {
                 requests.push(SentRequest::new(&describe(protocol, value)));
             }
@@ -97,11 +105,14 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
     requests
 }
 
-/// A transcript stores a binary frame as text if its bytes happen to be valid UTF-8.
+/// A transcript stores a binary frame as text if its bytes happen to be valid UTF-8. One with a name, such as a topic of
+/// MQTT, is better compared by its words.
 fn is_binary(text: &str) -> bool {
     const TYPED_CONTROLS: &str = "\r\n\t\x03\x04\x08\x1b\x7f";
-    text.len() > 1
-        && text.replace("\r\0", "").contains(|it: char| it.is_control() && !TYPED_CONTROLS.contains(it))
+    let has_name = text.split(char::is_control).any(|run| run.len() >= SHORTEST_NAME);
+    let has_binary =
+        text.replace("\r\0", "").contains(|it: char| it.is_control() && !TYPED_CONTROLS.contains(it));
+    text.len() > 1 && has_binary && !has_name
 }
 
 /// The requests of `status` for a spare plug. They are empty for an agent that has none.
@@ -186,7 +197,20 @@ impl StatusRequests {
     /// Returns the different requests that `status` does not send with any number.
     pub(super) fn further<'a>(&self, call: &'a [SentRequest]) -> Vec<&'a SentRequest> {
         let mut seen = BTreeSet::new();
-        call.iter().filter(|request| !self.has(request, is_alike) && seen.insert(&request.words)).collect()
+        call.iter()
+            .filter(|request| !self.has_with_any_number(request) && seen.insert(&request.words))
+            .collect()
+    }
+
+    /// A frame consists of numbers, so only one of them may differ, such as a counter.
+    fn has_with_any_number(&self, request: &SentRequest) -> bool {
+        if !request.is_frame {
+            return self.has(request, is_alike);
+        }
+        self.patterns.iter().filter(|pattern| pattern.len() == request.words.len()).any(|pattern| {
+            let pairs = pattern.iter().zip(&request.words);
+            pairs.filter(|(known, word)| known.as_ref().is_some_and(|known| known != *word)).count() <= 1
+        })
     }
 
     fn has(&self, request: &SentRequest, is_same: impl Fn(&str, &str) -> bool) -> bool {
@@ -253,7 +277,16 @@ pub(super) mod tests {
     #[test]
     fn a_frame_is_binary_even_if_it_is_valid_text() {
         assert!(is_binary("\0\x01\0\0\0\x06\x01\x05\0\n\0\0"));
-        assert!(!["off 3\r\0", "\x1b[A\r\n", "\x01"].into_iter().any(is_binary));
+        assert!(!["off 3\r\0", "\x1b[A\r\n", "\x01", "0\x0a\0\x06relay3ON"].into_iter().any(is_binary));
+    }
+
+    #[test]
+    fn a_frame_that_differs_from_a_status_in_more_than_its_counter_is_a_command() {
+        let frame = |bytes: [u8; 4]| SentRequest::from_frame(&(&bytes).into());
+        let status = StatusRequests::new(&[frame([1, 1, 2, 1])], &[]);
+        let off = [frame([2, 5, 2, 0]), frame([3, 1, 2, 1])];
+
+        assert_eq!(Vec::from_iter(status.further(&off).iter().map(|it| &it.text)), ["02 05 02 00"]);
     }
 
     #[test]

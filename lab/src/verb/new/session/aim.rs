@@ -153,11 +153,15 @@ impl Session<'_> {
         let is_explained = |request: &&SentRequest| {
             places.name_same_plug(request, on) || on.iter().any(|it| it.words == request.words)
         };
-        if plug.is_empty() || surplus.iter().all(is_explained) {
+        // Without a plug, only the same command with another number, such as a bridged address, can reach another node.
+        let has_twin =
+            |(at, request): (usize, &&SentRequest)| surplus[..at].iter().any(|it| it.is_like(request));
+        if surplus.iter().all(is_explained) || plug.is_empty() && !surplus.iter().enumerate().any(has_twin) {
             return None;
         }
         Some(format!(
-            "`off` of plug {plug} sent more requests than `on`. Check that none of them switched ANOTHER PLUG:{}",
+            "`off` of {} sent more requests than `on`. Check that none of them switched ANOTHER PLUG:{}",
+            describe_plug(plug),
             String::from_iter(surplus.into_iter().map(SentRequest::quote))
         ))
     }
