@@ -16,7 +16,8 @@ const CERTIFICATE_END: &str = "-----END CERTIFICATE-----\n";
 /// Writes the file of `--ca`. That of an earlier run is replaced without `--force`.
 pub(crate) fn write(path: &Path, authority: AuthorityId, force: bool) -> Result<(), VerbError> {
     let text = path.is_file().then(|| fs::read_to_string(path).ok()).flatten().unwrap_or_default();
-    let is_ours = !text.is_empty() && text.split_inclusive(CERTIFICATE_END).all(is_own_certificate);
+    let certificates = Vec::from_iter(text.split_inclusive(CERTIFICATE_END));
+    let is_ours = matches!(certificates.len(), 1 | 2) && certificates.into_iter().all(is_own_certificate);
     output::check_writable(path, force || is_ours)?;
     output::to_file(path, stand_in_certificates(authority).or_exit(ExitKind::System)?.as_bytes())
 }
