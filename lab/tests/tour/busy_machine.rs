@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 
 use serde_json::{Value, json};
@@ -31,7 +32,8 @@ fn agent_with(lines: &[&str]) -> TempDir {
 
 /// Runs fencelab, checks its exit code, and returns its output.
 fn output_of(folder: &Path, arguments: &str, code: i32) -> String {
-    let output = run(fencelab().args(arguments.split(' ')).current_dir(folder));
+    // The kernel hangs up a process group that becomes orphaned while a member is stopped.
+    let output = run(fencelab().args(arguments.split(' ')).current_dir(folder).process_group(0));
     assert_eq!(output.status.code(), Some(code), "{}", all_output(&output));
     all_output(&output)
 }
