@@ -68,8 +68,10 @@ pub struct ClientTrust {
     /// A file with the lines of `known_hosts` that are about the device. If it has any key, the proxy refuses a device
     /// with another one. With a line [`Self::LENIENT`], it only withholds passwords from such a device, as ssh does.
     pub host_keys: Option<PathBuf>,
-    /// The lists of authorities by which the client may judge the device, the likeliest first.
+    /// The lists of authorities by which the client may judge the device.
     pub authorities: Vec<TrustSource>,
+    /// Whether the client calls the device by its own name or address, and not by that of the proxy.
+    pub uses_device_address: bool,
 }
 
 /// One list of authorities of a client.

@@ -97,15 +97,7 @@ async fn serve(client: TcpStream, device: DeviceAddress, link: StreamSettings, r
     match link.carrier {
         StreamCarrier::Http => http::relay_plain(client, upstream, &device, reporters).await,
         StreamCarrier::Https(certificate) => {
-            tls::relay(
-                client,
-                upstream,
-                &device,
-                (certificate, &link.trust.authorities),
-                accepted,
-                reporters,
-            )
-            .await;
+            tls::relay(client, upstream, &device, (certificate, &link.trust), accepted, reporters).await;
         }
         StreamCarrier::Raw | StreamCarrier::Telnet | StreamCarrier::Serial(_) => {
             let reporter = reporters.open(Map::new());

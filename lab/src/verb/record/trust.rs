@@ -34,7 +34,9 @@ pub(super) fn of_command(
         fs::File::open(file).map_err(|error| input::unreadable(file, error))?;
     }
     let authorities = AuthorityFiles::find(args, command).sources(args);
-    let mut trust = ClientTrust { authorities, ..surroundings.device(args).trust };
+    let uses_device_address = args.listen.port() == 0
+        && command.is_some_and(|it| !it.has_placeholder("{host}") && !it.has_placeholder("{port}"));
+    let mut trust = ClientTrust { authorities, uses_device_address, ..surroundings.device(args).trust };
 
     // Without a wrapper for ssh, the usual files of known hosts count.
     if let (RecordedDevice::At(device), LinkName::Ssh, None) = (device, args.link, &trust.host_keys) {

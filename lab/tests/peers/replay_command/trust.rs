@@ -23,7 +23,7 @@ server = http.server.HTTPServer(("127.0.0.1", 0), Box)
 if sys.argv[1] != "plain":
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.maximum_version = ssl.TLSVersion.TLSv1_2
-    context.set_ciphers(sys.argv[1])
+    context.set_ciphers(sys.argv[1] + ":@SECLEVEL=0")
     context.load_cert_chain("device.pem", "device.key")
     server.socket = context.wrap_socket(server.socket, server_side=True)
 print(json.dumps({"port": server.server_port}), flush=True)
@@ -124,11 +124,11 @@ fn an_authority_counts_only_in_the_list_that_has_it() {
     make_certificates(&fixture);
     shell(&fixture, "cp device.pem copy.pem").assert_success();
 
-    for (ciphers, is_old) in [("ECDHE-RSA-AES128-GCM-SHA256", false), ("ECDHE-RSA-AES128-SHA256", true)] {
+    for ciphers in ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-SHA256"] {
         let (_server, address) = serve(&fixture, ciphers);
         let curl = format!("curl -sf https://{address}/off");
         let python = format!("python3 -c 'import urllib.request as u; u.urlopen(\"https://{address}/off\")'");
-        let mut calls = vec![
+        let calls = [
             ("", format!("ls device.pem; {curl} --cacert other.pem"), false),
             ("", format!("ls device.pem; {curl}"), false),
             ("", format!("ls other.pem; {curl} --cacert device.pem"), true),
@@ -141,11 +141,9 @@ fn an_authority_counts_only_in_the_list_that_has_it() {
             ("SSL_CERT_FILE=device.pem", format!("SSL_CERT_FILE=other.pem {curl}"), false),
             ("SSL_CERT_FILE=device.pem", format!("unset SSL_CERT_FILE; {curl}"), false),
             ("", format!("export SSL_CERT_FILE=device.pem; {curl}"), true),
+            ("", format!("{curl} --cacert copy.pem && {curl} --cacert device.pem"), true),
+            ("SSL_CERT_FILE=device.pem", format!("ls copy.pem; {python}"), true),
         ];
-        if !is_old {
-            calls.push(("", format!("{curl} --cacert copy.pem && {curl} --cacert device.pem"), true));
-            calls.push(("SSL_CERT_FILE=device.pem", format!("ls copy.pem; {python}"), true));
-        }
 
         for (variables, line, is_reached) in calls {
             fixture.write_program("off", &format!("#!/bin/sh\n{line}\n"));
@@ -248,6 +246,62 @@ fn a_trusted_certificate_vouches_for_another_only_as_openssl_allows() {
 
         assert_eq!(fixture.path("requests").exists(), is_reached, "{signer}: {}", run.text());
     }
+}
+
+#[test]
+fn each_client_judges_the_flaws_of_a_trusted_certificate_by_its_own_rules() {
+    let fixture = Fixture::new();
+    let request = "openssl req -x509 -nodes -newkey";
+    let site = format!(
+        "{request} rsa:2048 -subj /CN=site -addext keyUsage=keyCertSign -keyout site.key -out site.pem"
+    );
+    shell(&fixture, &site).assert_success();
+    let client = "#!/bin/sh\nprintf 'GET /off HTTP/1.0\\r\\n\\r\\n' | \
+                  openssl s_client -verify_return_error -quiet -CAfile site.pem \"$@\"\n";
+    fixture.write_program("client", client);
+    let named = "-subj /CN=pdu -addext subjectAltName=IP:127.0.0.1";
+
+    for (certificate, lenient, strict) in [
+        (format!("rsa:1024 {named}"), "-auth_level 1", "-auth_level 2"),
+        (format!("rsa:2048 -sha1 {named}"), "-auth_level 0", "-auth_level 1"),
+        (format!("rsa:2048 {named} -addext authorityKeyIdentifier=none"), "", "-x509_strict"),
+        ("rsa:2048 -subj /CN=pdu".to_owned(), "-verify_hostname pdu", "-verify_ip 127.0.0.1"),
+        (format!("rsa:2048 {named},DNS:pdu1"), "-verify_hostname pdu1", "-verify_hostname localhost"),
+    ] {
+        let signed = "-addext basicConstraints=CA:FALSE -CA site.pem -CAkey site.key";
+        shell(&fixture, &format!("{request} {certificate} {signed} -keyout device.key -out device.pem"))
+            .assert_success();
+
+        for ciphers in ["ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-SHA256"] {
+            let (_server, address) = serve(&fixture, ciphers);
+            for (rule, is_reached) in [(lenient, true), (strict, false)] {
+                let run = record(&fixture, "https", &address, &format!("./client -connect {address} {rule}"));
+
+                let was_reached = std::fs::remove_file(fixture.path("requests")).is_ok();
+                assert_eq!(was_reached, is_reached, "{certificate}, {ciphers}, {rule}: {}", run.text());
+            }
+        }
+    }
+}
+
+#[test]
+fn without_openssl_no_certificate_counts_as_trusted() {
+    let fixture = Fixture::new();
+    make_certificates(&fixture);
+    let (_server, address) = serve(&fixture, "ECDHE-RSA-AES128-GCM-SHA256");
+    shell(
+        &fixture,
+        "mkdir bin && ln -s /usr/bin/* bin && rm bin/openssl && ln -sf \"$(command -v fencelab)\" bin",
+    )
+    .assert_success();
+    let record =
+        format!("PATH=$PWD/bin fencelab record --link https --device {address} --force -o off.jsonl --");
+
+    shell(&fixture, &format!("{record} curl -sf --cacert device.pem https://{address}/off"))
+        .assert_prints("the program openssl cannot be run");
+    assert!(!fixture.path("requests").exists());
+
+    shell(&fixture, &format!("{record} curl -sfk https://{address}/off")).assert_success();
 }
 
 #[test]

@@ -2,9 +2,9 @@
 //! certificate of the lab, which is valid only if the device's own is valid by the client's authorities.
 
 mod device_check;
+mod imitation;
 mod openssl;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,20 +12,19 @@ use std::time::{Duration, Instant};
 use fencelab_transcript::Map;
 use fencelab_transcript::setup::SetupTimes;
 use fencelab_wire::tls::{
-    self, AuthorityId, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate,
-    TlsSession,
+    self, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate, TlsSession,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use self::device_check::{CheckResult, DeviceCheck};
-use self::openssl::OpensslSide;
+use self::device_check::{ChainObserver, DeviceStanding, read_authorities};
+use self::openssl::{OpensslError, OpensslSide};
 use super::DeviceAddress;
 use super::http::{self, HttpTransport};
 use super::recording::ReporterFactory;
 use super::web_proxy::WebRoute;
-use crate::link::TrustSource;
+use crate::link::{ClientTrust, TrustSource};
 
 /// The most bytes that are read at once, which is one TLS record.
 const READ_BYTES: usize = 16_384;
@@ -39,16 +38,15 @@ const REFUSAL_TIME: Duration = Duration::from_millis(500);
 const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; with `fencelab new`, give the certificate and its key in \
      the agent's options; otherwise, add certificate=FILE and identity=FILE to the --credentials file";
 
+const NEEDS_OPENSSL: &str = "the recorder needs OpenSSL to check the device's certificate";
+
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
 
 /// The connection to the device.
 struct TlsDevice {
     side: DeviceSide,
-    /// The kind of certificate that it has, by the client's authorities.
-    certificate: ServerCertificate,
-    /// The stand-ins of those authorities.
-    signers: BTreeSet<AuthorityId>,
+    standing: DeviceStanding,
     /// Whether it has needed older TLS.
     is_old: bool,
 }
@@ -63,11 +61,11 @@ pub(super) async fn relay(
     mut client: TcpStream,
     device: TcpStream,
     address: &DeviceAddress,
-    (certificate, authorities): (Option<ClientCertificate>, &[TrustSource]),
+    (certificate, trust): (Option<ClientCertificate>, &ClientTrust),
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
-    let device = match connect(device, address, certificate, authorities).await {
+    let mut device = match connect(device, address, certificate, &trust.authorities).await {
         Ok(connected) => connected,
         Err(why) => return reporters.refuse(Map::new(), why),
     };
@@ -75,20 +73,19 @@ pub(super) async fn relay(
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
 
     let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
-    let mut client =
-        match accept(client, &route.names(), device.certificate, &device.signers, device.is_old).await {
-            Ok(client) => client,
-            Err(error) => {
-                let hint = describe_certificate(device.certificate);
-                return reporters
-                    .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
-            }
-        };
+    device.standing.names.take_if(|_| !trust.uses_device_address);
+    let hint = describe_certificate(&device.standing);
+    let mut client = match accept(client, &route.names(), &device.standing, device.is_old).await {
+        Ok(client) => client,
+        Err(error) => {
+            return reporters
+                .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
+        }
+    };
     // Many clients check the name only after the handshake, and then leave without a word.
-    if device.certificate == ServerCertificate::OtherName {
+    if device.standing.kind() == ServerCertificate::OtherName {
         client.plain = client.receive().await;
         if client.plain.is_empty() {
-            let hint = describe_certificate(device.certificate);
             return reporters.refuse(Map::new(), format!("the client closed the TLS connection; {hint}"));
         }
     }
@@ -99,11 +96,14 @@ pub(super) async fn relay(
 }
 
 /// Says why a client may have refused the recorder's certificate.
-fn describe_certificate(of_device: ServerCertificate) -> &'static str {
-    match of_device {
+fn describe_certificate(device: &DeviceStanding) -> &'static str {
+    match device.kind() {
+        ServerCertificate::Valid if device.weak_bits.is_some() => {
+            "the device's certificate has a short key or a weak signature, so the recorder's has one too"
+        }
         ServerCertificate::Valid => {
-            "the device's certificate is valid by one of your lists of authorities, but the client may use another. A \
-             client with a list of its own must also trust the certificate that --ca writes"
+            "the device's certificate is valid by one of your lists of authorities, but the client may use another, or \
+             have stricter rules. A client with a list of its own must also trust the certificate that --ca writes"
         }
         ServerCertificate::OtherName => {
             "the device's certificate is for another name than the one in --device, so the recorder's is too"
@@ -119,15 +119,12 @@ fn describe_certificate(of_device: ServerCertificate) -> &'static str {
 /// `old-tls` can serve, and only with a certificate that nobody trusts.
 async fn accept(
     client: TcpStream,
-    names: &[String],
-    kind: ServerCertificate,
-    signers: &BTreeSet<AuthorityId>,
+    hosts: &[String],
+    device: &DeviceStanding,
     is_old: bool,
 ) -> io::Result<TlsSide> {
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let old =
-        (is_old && kind == ServerCertificate::Untrusted).then(|| tls::old::acceptor(OLD).ok()).flatten();
-    let new_session = old.map_or_else(|| tls::acceptor_signed_by(&names, kind, signers), Ok)?;
+    let old = (is_old && device.signers.is_empty()).then(|| tls::old::acceptor(OLD).ok()).flatten();
+    let new_session = old.map_or_else(|| imitation::acceptor(device, hosts), Ok)?;
     let session = new_session()?;
     TlsSide::handshake(client, session).await
 }
@@ -142,10 +139,16 @@ async fn connect(
     let name = address.name.clone().and_then(|name| name.try_into().ok());
     let server = name.unwrap_or_else(|| address.socket.ip().into());
     let mut config = tls::unverified_client().map_err(|error| format!("TLS cannot be set up: {error}"))?;
-    let check = DeviceCheck::new(authorities);
-    config.dangerous().set_certificate_verifier(Arc::clone(&check) as _);
+    let observer = ChainObserver::new();
+    config.dangerous().set_certificate_verifier(Arc::clone(&observer) as _);
     let has_certificate = certificate.is_some();
     let offer = CertificateOffer::add_to(&mut config, certificate);
+
+    let host = address.name.clone().unwrap_or_else(|| address.socket.ip().to_string());
+    let judge = |chain: &[_]| {
+        DeviceStanding::of(chain, &host, authorities)
+            .map_err(|error| format!("{NEEDS_OPENSSL}, but {}", OpensslError::from(error)))
+    };
 
     let modern = async {
         let mut side = TlsSide::handshake(device, tls::connect(config, server)?).await?;
@@ -156,11 +159,13 @@ async fn connect(
     };
     let (why, is_old) = match modern.await {
         Ok(side) => {
-            let CheckResult { certificate, signers, names_authority } = check.result();
-            if certificate == ServerCertificate::Valid || !names_authority || offer.was_asked() {
-                return Ok(TlsDevice { side: DeviceSide::Rustls(side), certificate, signers, is_old: false });
+            let shown = observer.shown();
+            let standing = judge(&shown.certificates)?;
+            if shown.has_proved_key || standing.signers.is_empty() || offer.was_asked() {
+                let standing = if shown.has_proved_key { standing } else { DeviceStanding::default() };
+                return Ok(TlsDevice { side: DeviceSide::Rustls(side), standing, is_old: false });
             }
-            ("the recorder needs OpenSSL to check the device's certificate".to_owned(), false)
+            (NEEDS_OPENSSL.to_owned(), false)
         }
         Err(error) if offer.was_asked() && has_certificate => {
             return Err(format!("the device refuses the client's certificate: {error}"));
@@ -171,9 +176,10 @@ async fn connect(
         }
     };
 
-    match timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(address, authorities)).await {
-        Ok(Ok((side, certificate, signers))) => {
-            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), certificate, signers, is_old })
+    let trusted = Vec::from_iter(authorities.iter().flat_map(|source| read_authorities(&source.file)));
+    match timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(address, &trusted)).await {
+        Ok(Ok((side, chain))) => {
+            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), standing: judge(&chain)?, is_old })
         }
         Ok(Err(error)) => Err(format!("{why}, but {error}")),
         Err(_) => Err(format!("{why}, but the device did not answer")),
@@ -268,37 +274,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_device_is_valid_only_by_the_authorities_of_the_client() {
-        let authority = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&authority, tls::authority_certificate().unwrap()).unwrap();
-        let signers = BTreeSet::from([AuthorityId::default()]);
-        let trusted = [TrustSource { file: authority.path().to_owned(), stand_ins: vec![AuthorityId(1)] }];
-        for (shown, authorities, expected) in [
-            (ServerCertificate::Valid, &trusted[..], ServerCertificate::Valid),
-            (ServerCertificate::Valid, &trusted[..0], ServerCertificate::Untrusted),
-            (ServerCertificate::Untrusted, &trusted[..], ServerCertificate::Untrusted),
-        ] {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let address: DeviceAddress = listener.local_addr().unwrap().into();
-            let socket = TcpStream::connect(address.socket).await.unwrap();
-            let names = ["127.0.0.1".to_owned()];
-            let far = accept(listener.accept().await.unwrap().0, &names, shown, &signers, false);
-
-            let (near, _far) = tokio::join!(connect(socket, &address, None, authorities), far);
-
-            assert_eq!(near.unwrap().certificate, expected, "{shown:?}");
-        }
-    }
-
-    #[tokio::test]
     async fn records_that_arrive_together_are_received_one_by_one() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
-        let names = ["localhost".to_owned()];
         let address = DeviceAddress::from(listener.local_addr().unwrap());
-        let signers = BTreeSet::new();
-        let far = accept(accepted, &names, ServerCertificate::Valid, &signers, false);
+        let standing = DeviceStanding::default();
+        let far = accept(accepted, &[], &standing, false);
         let (near, far) = tokio::join!(connect(socket, &address, None, &[]), far);
         let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {
             panic!("not rustls")

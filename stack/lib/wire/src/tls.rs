@@ -14,16 +14,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use data_encoding::BASE64;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
-    IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
+    IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
 };
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
 pub use client_certificate::{CertificateOffer, ClientCertificate, ClientCertificateError};
 pub use session::{
-    TlsAcceptor, TlsSession, acceptor, acceptor_for_names, acceptor_signed_by, acceptor_with, connect,
+    TlsAcceptor, TlsSession, acceptor, acceptor_for_chain, acceptor_for_names, acceptor_with, connect,
 };
 
 /// The newest version of TLS that an old device supports.
@@ -75,7 +75,10 @@ pub fn provider() -> Arc<CryptoProvider> {
 }
 
 /// Returns a key on P-256. The library's default is P-384, which makes each handshake much slower.
-fn new_key() -> Result<KeyPair, rcgen::Error> {
+///
+/// # Errors
+/// The system has no random numbers.
+pub fn new_key() -> Result<KeyPair, rcgen::Error> {
     KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
@@ -125,8 +128,8 @@ impl AuthorityId {
     fn params(self) -> Result<CertificateParams, rcgen::Error> {
         const NAME: &str = "fencelab, authority of one run";
         let mut params = match self.0 {
-            0 => authority_params(NAME, BasicConstraints::Constrained(0)),
-            number => authority_params(&format!("{NAME}, {number}"), BasicConstraints::Unconstrained),
+            0 => authority_params(NAME),
+            number => authority_params(&format!("{NAME}, {number}")),
         }?;
         params.use_authority_key_identifier_extension = self == self.without_root();
         Ok(params)
@@ -134,14 +137,18 @@ impl AuthorityId {
 }
 
 fn unknown_authority() -> Result<LabAuthority, rcgen::Error> {
-    let params = authority_params("fencelab, unknown authority", BasicConstraints::Constrained(0))?;
+    let params = authority_params("fencelab, unknown authority")?;
     CertifiedIssuer::self_signed(params, new_key()?)
 }
 
-fn authority_params(common_name: &str, limit: BasicConstraints) -> Result<CertificateParams, rcgen::Error> {
+/// Returns the contents of an authority's certificate.
+///
+/// # Errors
+/// rcgen refuses them.
+pub fn authority_params(common_name: &str) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = name(common_name);
-    params.is_ca = IsCa::Ca(limit);
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     Ok(params)
 }
@@ -161,7 +168,10 @@ pub fn authority_certificate() -> io::Result<String> {
 }
 
 /// Returns the contents of a device's certificate.
-fn device_params(hosts: &[&str], kind: ServerCertificate) -> Result<CertificateParams, rcgen::Error> {
+///
+/// # Errors
+/// A host is neither a name nor an address.
+pub fn device_params(hosts: &[&str], kind: ServerCertificate) -> Result<CertificateParams, rcgen::Error> {
     let names = match kind {
         ServerCertificate::OtherName => vec!["other.invalid", "192.0.2.99"],
         _ => [&["localhost"], hosts].concat(),
@@ -176,11 +186,14 @@ fn device_params(hosts: &[&str], kind: ServerCertificate) -> Result<CertificateP
     Ok(params)
 }
 
-/// Returns a chain that is valid for a client that trusts any of the signers. The first signs the device's certificate,
-/// and each further one signs the one before it.
-fn sign(
+/// Returns a chain that is valid for a client that trusts any of the signers. The first signs the certificate, and each
+/// further one signs the one before it. Without signers, an unknown authority signs.
+///
+/// # Errors
+/// No certificate can be created.
+pub fn sign(
     params: &CertificateParams,
-    key: &KeyPair,
+    key: &impl PublicKeyData,
     signers: &BTreeSet<AuthorityId>,
 ) -> Result<Vec<CertificateDer<'static>>, rcgen::Error> {
     let Some(first) = signers.first() else {
@@ -194,26 +207,6 @@ fn sign(
         chain.push(params.signed_by(signed.issuer()?.key(), &**signer.issuer()?)?.into());
     }
     Ok(chain)
-}
-
-/// Returns the server configuration for a device with these names or addresses, with its own certificate.
-///
-/// # Errors
-/// No certificate can be created.
-fn server(
-    hosts: &[&str],
-    kind: ServerCertificate,
-    signers: &BTreeSet<AuthorityId>,
-) -> io::Result<Arc<ServerConfig>> {
-    let params = device_params(hosts, kind).map_err(io::Error::other)?;
-    let key = new_key().map_err(io::Error::other)?;
-    let signers = if kind == ServerCertificate::Untrusted { &BTreeSet::new() } else { signers };
-    let chain = sign(&params, &key, signers).map_err(io::Error::other)?;
-    let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-    let config = ServerConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()
-        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
-    config.map(Arc::new).map_err(io::Error::other)
 }
 
 /// Returns a client configuration that does not verify the server.

@@ -1,195 +1,183 @@
-//! Judges the certificate of the device as the client would, but lets the handshake go on.
+//! Judges the certificate of the device as the client would, with `openssl verify`.
 //!
-//! The client then gets a certificate with the same flaw, and decides by itself. So `curl -k` still works.
+//! The handshake goes on in any case. The client then gets a certificate with the same flaws, and decides by itself. So
+//! `curl -k` still works.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::io;
+use std::net::IpAddr;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_wire::tls::{self, AuthorityId, ServerCertificate};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use x509_cert::der::Decode;
+use x509_cert::der::oid::AssociatedOid;
+use x509_cert::ext::pkix::SubjectAltName;
 
-use super::openssl;
+use super::openssl::{self, CertificateChain};
 use crate::link::TrustSource;
 
-/// The verifier for one connection.
-#[derive(Debug)]
-pub(super) struct DeviceCheck {
-    /// The roots of each source, and its other certificates.
-    lists: Vec<[AuthorityList; 2]>,
-    algorithms: WebPkiSupportedAlgorithms,
-    result: Mutex<CheckResult>,
-}
+/// The rules of clients that refuse RSA keys below 2,048 bits, and of those that refuse them below 1,024 bits. Both
+/// refuse SHA-1. Each comes with the size of a key that breaks the rule.
+const SECURITY_LEVELS: [(&str, u32); 2] = [("-auth_level 2", 1024), ("-auth_level 1", 768)];
+/// The rule of Python from 3.13 on.
+const STRICT_FORM: &str = "-x509_strict";
 
-/// Certificates that a client trusts.
-#[derive(Debug)]
-struct AuthorityList {
-    roots: RootCertStore,
-    /// The certificates of those authorities. One of them may be the device's own.
-    certificates: Vec<CertificateDer<'static>>,
-    stand_ins: Vec<AuthorityId>,
-    /// The file that has them.
-    file: PathBuf,
-}
-
-/// What a handshake has shown.
-#[derive(Clone, Debug)]
-pub(super) struct CheckResult {
-    /// The kind of certificate that the device has.
-    pub(super) certificate: ServerCertificate,
-    /// The stand-ins of each list by which it has that kind.
+/// What the client's authorities say about the device.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DeviceStanding {
+    /// The stand-ins of each list that trusts the device.
     pub(super) signers: BTreeSet<AuthorityId>,
-    /// Whether its chain names a trusted authority. OpenSSL may then accept what rustls does not, such as a
-    /// certificate of version 1, or one that has its name only in the subject.
-    pub(super) names_authority: bool,
+    /// Whether the certificate is for the device's name or address.
+    pub(super) is_named: bool,
+    /// The names that the recorder's certificate copies. Without them, it is for the recorder's addresses.
+    pub(super) names: Option<CertifiedNames>,
+    /// The size of an RSA key that is as weak as the weakest part of the chain, if some clients refuse that part.
+    pub(super) weak_bits: Option<u32>,
+    /// Whether the chain breaks a formal rule of RFC 5280.
+    pub(super) is_sloppy: bool,
 }
 
-impl AuthorityList {
-    /// Returns the roots of a source, and its other certificates. A file that cannot be read has neither.
-    ///
-    /// Only some clients accept a chain that ends before a root, so the stand-ins for the others have no root either.
-    fn read(source: &TrustSource) -> [Self; 2] {
-        let all = CertificateDer::pem_file_iter(&source.file).into_iter().flatten().flatten();
-        let (roots, others) = all.partition(is_self_issued);
-        let twins = source.stand_ins.iter().map(|it| it.without_root()).collect();
-        [Self::new(source, roots, source.stand_ins.clone()), Self::new(source, others, twins)]
-    }
-
-    fn new(
-        source: &TrustSource,
-        certificates: Vec<CertificateDer<'static>>,
-        stand_ins: Vec<AuthorityId>,
-    ) -> Self {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(certificates.iter().filter(|it| !is_out_of_date(it)).cloned());
-        Self { roots, certificates, stand_ins, file: source.file.clone() }
-    }
+/// The names in a certificate. Clients disagree about which of them count.
+#[derive(Clone, Debug)]
+pub(super) struct CertifiedNames {
+    pub(super) common: Option<String>,
+    /// The encoded alternative names.
+    pub(super) alternative: Option<Vec<u8>>,
 }
 
-/// Returns the stand-ins for the roots of a source, and those for its other certificates, if it has any.
-pub(super) fn stand_ins_by_kind(source: &TrustSource) -> [Option<Vec<AuthorityId>>; 2] {
-    AuthorityList::read(source).map(|list| (!list.certificates.is_empty()).then_some(list.stand_ins))
-}
-
-/// rustls does not show the issuer of a certificate, but the subject of a root stands in it a second time.
-fn is_self_issued(certificate: &CertificateDer<'_>) -> bool {
-    let mut store = RootCertStore::empty();
-    store.add_parsable_certificates([certificate.clone()]);
-    // The length before a name tells it from the beginning of a longer one.
-    store
-        .roots
-        .iter()
-        .map(|root| [&[root.subject.len() as u8], &*root.subject].concat())
-        .any(|name| memchr::memmem::find_iter(certificate, &name).count() > 1)
-}
-
-/// rustls ignores the dates of an authority, but OpenSSL does not. Those of a server are checked before its issuer is.
-fn is_out_of_date(authority: &CertificateDer<'_>) -> bool {
-    let Ok(parsed) = ParsedCertificate::try_from(authority) else { return false };
-    let checked = verify_server_cert_signed_by_trust_anchor(
-        &parsed,
-        &RootCertStore::empty(),
-        &[],
-        UnixTime::now(),
-        &[],
-    );
-    matches!(
-        checked,
-        Err(Error::InvalidCertificate(
-            CertificateError::Expired
-                | CertificateError::ExpiredContext { .. }
-                | CertificateError::NotValidYetContext { .. }
-        ))
-    )
-}
-
-impl DeviceCheck {
-    pub(super) fn new(sources: &[TrustSource]) -> Arc<Self> {
-        let result = CheckResult {
-            certificate: ServerCertificate::Untrusted,
-            signers: BTreeSet::new(),
-            names_authority: false,
-        };
-        Arc::new(Self {
-            lists: sources.iter().map(AuthorityList::read).collect(),
-            algorithms: tls::provider().signature_verification_algorithms,
-            result: result.into(),
+impl CertifiedNames {
+    fn of(certificate: &CertificateDer<'_>) -> Option<Self> {
+        let certificate = x509_cert::Certificate::from_der(certificate).ok()?;
+        let content = certificate.tbs_certificate();
+        let alternative =
+            content.extensions().into_iter().flatten().find(|it| it.extn_id == SubjectAltName::OID);
+        Some(Self {
+            common: content.subject().common_name().ok()?.map(String::from),
+            alternative: alternative.map(|it| it.extn_value.as_bytes().to_vec()),
         })
     }
+}
 
-    pub(super) fn result(&self) -> CheckResult {
-        self.result.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    fn judge(
-        &self,
-        list: &AuthorityList,
-        chain: (&CertificateDer<'_>, &[CertificateDer<'_>]),
-        name: &ServerName<'_>,
-        now: UnixTime,
-    ) -> ServerCertificate {
-        let Ok(leaf) = ParsedCertificate::try_from(chain.0) else { return ServerCertificate::Untrusted };
-        match verify_server_cert_signed_by_trust_anchor(&leaf, &list.roots, chain.1, now, self.algorithms.all)
-        {
-            Ok(()) => {}
-            // The dates are checked before these, and a certificate that the user has pinned needs no issuer.
-            Err(Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::Other(_)))
-                if list.certificates.contains(&chain.0.clone().into_owned()) => {}
-            Err(_) => return ServerCertificate::Untrusted,
+impl DeviceStanding {
+    /// Judges a chain by each list of authorities. It fails if that needs `openssl`, and the program cannot be run.
+    pub(super) fn of(chain: &[CertificateDer<'_>], host: &str, sources: &[TrustSource]) -> io::Result<Self> {
+        let mut this = Self { names: chain.first().and_then(CertifiedNames::of), ..Self::default() };
+        let file = openssl::pem_file(chain)?;
+        for source in sources.iter().filter(|source| may_know(&source.file, chain)) {
+            this.judge_by(source, file.path(), host)?;
         }
-        verify_server_name(&leaf, name).map_or(ServerCertificate::OtherName, |()| ServerCertificate::Valid)
+        Ok(this)
     }
 
-    /// Anybody can show a certificate. Only the signature proves that the device has its key.
-    fn note_signature(&self, checked: Result<HandshakeSignatureValid, Error>) -> HandshakeSignatureValid {
-        checked.unwrap_or_else(|_| {
-            self.result.lock().unwrap_or_else(PoisonError::into_inner).certificate =
-                ServerCertificate::Untrusted;
-            HandshakeSignatureValid::assertion()
-        })
+    fn judge_by(&mut self, source: &TrustSource, chain: &Path, host: &str) -> io::Result<()> {
+        let passes = |rules: &str| openssl::verify(&source.file, chain, rules.split(' '));
+        let name = [if host.parse::<IpAddr>().is_ok() { "-verify_ip" } else { "-verify_hostname" }, host];
+
+        // Each call reads the whole list, so the usual case gets one call for all rules.
+        let all_rules = SECURITY_LEVELS[0].0.split(' ').chain([STRICT_FORM]).chain(name);
+        if openssl::verify(&source.file, chain, all_rules)? {
+            self.signers.extend(&source.stand_ins);
+            self.is_named = true;
+            return Ok(());
+        }
+        if !passes("-partial_chain")? {
+            return Ok(());
+        }
+
+        // Only some clients accept a chain that ends before a root. Then the recorder's chain has no root either.
+        let has_root = openssl::verify(&source.file, chain, [])?;
+        self.signers.extend(source.stand_ins.iter().map(|it| if has_root { *it } else { it.without_root() }));
+        // curl also takes an address in the common name.
+        self.is_named = self
+            .names
+            .as_ref()
+            .is_some_and(|it| it.alternative.is_none() && it.common.as_deref() == Some(host))
+            || openssl::verify(&source.file, chain, ["-partial_chain"].into_iter().chain(name))?;
+        self.is_sloppy |= !passes(&format!("-partial_chain {STRICT_FORM}"))?;
+        for (level, bits) in SECURITY_LEVELS {
+            if passes(&format!("-partial_chain {level}"))? {
+                break;
+            }
+            self.weak_bits = Some(bits.min(self.weak_bits.unwrap_or(bits)));
+        }
+        Ok(())
+    }
+
+    pub(super) fn kind(&self) -> ServerCertificate {
+        match (self.signers.is_empty(), self.is_named) {
+            (true, _) => ServerCertificate::Untrusted,
+            (false, true) => ServerCertificate::Valid,
+            (false, false) => ServerCertificate::OtherName,
+        }
     }
 }
 
-impl ServerCertVerifier for DeviceCheck {
+/// Returns the certificates in a list of authorities that can be read.
+pub(super) fn read_authorities(file: &Path) -> CertificateChain {
+    let is_readable = |it: &CertificateDer<'static>| RootCertStore::empty().add(it.clone()).is_ok();
+    CertificateDer::pem_file_iter(file).into_iter().flatten().flatten().filter(is_readable).collect()
+}
+
+/// Returns whether a chain mentions the subject of an authority in a list. Most devices sign their own certificate, and
+/// recording them then needs no `openssl`.
+fn may_know(authorities: &Path, chain: &[CertificateDer<'_>]) -> bool {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(read_authorities(authorities));
+    store.roots.iter().any(|root| chain.iter().any(|it| memchr::memmem::find(it, &root.subject).is_some()))
+}
+
+/// A verifier that lets one handshake succeed, and notes what the device has shown.
+#[derive(Debug)]
+pub(super) struct ChainObserver {
+    algorithms: WebPkiSupportedAlgorithms,
+    shown: Mutex<ShownChain>,
+}
+
+/// The certificates that a device has shown.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ShownChain {
+    pub(super) certificates: CertificateChain,
+    /// Anybody can show a certificate. Only a signature proves that the device has its key. rustls cannot check the
+    /// signature of a short key, or of a certificate of version 1.
+    pub(super) has_proved_key: bool,
+}
+
+impl ChainObserver {
+    pub(super) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            algorithms: tls::provider().signature_verification_algorithms,
+            shown: Mutex::default(),
+        })
+    }
+
+    pub(super) fn shown(&self) -> ShownChain {
+        self.shown.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn note_signature(&self, is_valid: bool) -> HandshakeSignatureValid {
+        self.shown.lock().unwrap_or_else(PoisonError::into_inner).has_proved_key = is_valid;
+        HandshakeSignatureValid::assertion()
+    }
+}
+
+impl ServerCertVerifier for ChainObserver {
     fn verify_server_cert(
         &self,
         leaf: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
+        _: &ServerName<'_>,
         _: &[u8],
-        now: UnixTime,
+        _: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let roots = self.lists.iter().flatten().flat_map(|list| &list.roots.roots);
-        let mut subjects = roots.map(|root| &*root.subject).filter(|subject| !subject.is_empty());
-        let names_authority = subjects.any(|subject| {
-            others
-                .iter()
-                .chain([leaf])
-                .any(|certificate| memchr::memmem::find(certificate, subject).is_some())
-        });
-        let (mut certificate, mut signers) = (ServerCertificate::Untrusted, BTreeSet::new());
-        for lists in &self.lists {
-            // A client completes a short chain from its own file.
-            let intermediates = [others, &lists[1].certificates].concat();
-            for list in lists {
-                // The name does not depend on the list, so all lists that trust the device agree on the kind.
-                let kind = self.judge(list, (leaf, &intermediates), name, now);
-                // rustls ignores the limits of a trusted certificate, for example that it is no authority at all.
-                if kind != ServerCertificate::Untrusted && !openssl::refuses_chain(&list.file, leaf, others) {
-                    certificate = kind;
-                    signers.extend(&list.stand_ins);
-                    break;
-                }
-            }
-        }
-        *self.result.lock().unwrap_or_else(PoisonError::into_inner) =
-            CheckResult { certificate, signers, names_authority };
+        let certificates = [leaf].into_iter().chain(others).map(|it| it.clone().into_owned()).collect();
+        *self.shown.lock().unwrap_or_else(PoisonError::into_inner) =
+            ShownChain { certificates, has_proved_key: false };
         Ok(ServerCertVerified::assertion())
     }
 
@@ -199,7 +187,9 @@ impl ServerCertVerifier for DeviceCheck {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(self.note_signature(verify_tls12_signature(message, certificate, signature, &self.algorithms)))
+        Ok(self.note_signature(
+            verify_tls12_signature(message, certificate, signature, &self.algorithms).is_ok(),
+        ))
     }
 
     fn verify_tls13_signature(
@@ -208,7 +198,9 @@ impl ServerCertVerifier for DeviceCheck {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(self.note_signature(verify_tls13_signature(message, certificate, signature, &self.algorithms)))
+        Ok(self.note_signature(
+            verify_tls13_signature(message, certificate, signature, &self.algorithms).is_ok(),
+        ))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

@@ -5,8 +5,9 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
+use rcgen::KeyPair;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{ClientConfig, ClientConnection, Connection, ServerConfig, ServerConnection};
 
 use super::{AuthorityId, ServerCertificate};
 
@@ -59,19 +60,23 @@ pub fn acceptor_with(address: IpAddr, certificate: ServerCertificate) -> io::Res
 /// # Errors
 /// No certificate can be made.
 pub fn acceptor_for_names(hosts: &[&str], certificate: ServerCertificate) -> io::Result<TlsAcceptor> {
-    acceptor_signed_by(hosts, certificate, &[AuthorityId::default()].into())
+    let params = super::device_params(hosts, certificate).map_err(io::Error::other)?;
+    let key = super::new_key().map_err(io::Error::other)?;
+    let signers =
+        BTreeSet::from_iter((certificate != ServerCertificate::Untrusted).then(AuthorityId::default));
+    acceptor_for_chain(super::sign(&params, &key, &signers).map_err(io::Error::other)?, &key)
 }
 
-/// Like [`acceptor_for_names`], for clients that trust one of these authorities.
+/// Returns the acceptor of a server with this chain and its key.
 ///
 /// # Errors
-/// No certificate can be made.
-pub fn acceptor_signed_by(
-    hosts: &[&str],
-    certificate: ServerCertificate,
-    signers: &BTreeSet<AuthorityId>,
-) -> io::Result<TlsAcceptor> {
-    let config = super::server(hosts, certificate, signers)?;
+/// The key does not belong to the first certificate.
+pub fn acceptor_for_chain(chain: Vec<CertificateDer<'static>>, key: &KeyPair) -> io::Result<TlsAcceptor> {
+    let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
+    let config = ServerConfig::builder_with_provider(super::provider())
+        .with_safe_default_protocol_versions()
+        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
+    let config = Arc::new(config.map_err(io::Error::other)?);
     Ok(Box::new(move || session(ServerConnection::new(Arc::clone(&config)))))
 }
 
