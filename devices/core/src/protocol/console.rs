@@ -1,6 +1,7 @@
 //! Text consoles, reached over telnet, SSH, TLS or a serial line.
 
 mod classifier;
+pub mod echo;
 mod faults;
 pub mod replay;
 mod shaped;

@@ -195,6 +195,22 @@ fn an_answer_that_the_next_line_has_overtaken_can_be_read_again() {
 }
 
 #[test]
+fn a_prompt_that_the_next_line_has_overtaken_stays_with_its_answer() {
+    let overtaken = RECORDED
+        .replace("PROTOCOL", "serial")
+        .replace(r"3 is on\r\n> ", r"3 is on\r\n")
+        .replace(r"off 3\r\nok", r"> of\rff 3\r\nok");
+    let spec = DeviceSpec::from_transcript(Transcript::parse("raced.jsonl", &overtaken).unwrap()).unwrap();
+    let mut partner =
+        ReplayTerminal { device: Device::new(spec, &Credentials::default(), 9), ..ReplayTerminal::new() };
+    partner.connect();
+    partner.type_text("lab\rfencelab\r");
+
+    assert_eq!(partner.type_text("status 3\r"), "status 3\r\n3 is on\r\n> ");
+    assert_eq!(partner.type_text("off 3\r"), "of\rff 3\r\nok\r\n> ");
+}
+
+#[test]
 fn the_plug_moves_with_the_order() {
     let mut partner = ReplayTerminal::new();
     partner.connect();

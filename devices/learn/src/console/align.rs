@@ -10,6 +10,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_devices::protocol::console::echo::begins_with_echo;
+
 use crate::console::read::{DialogueStep, ParsedSession, split};
 
 /// All output of a session from its first prompt on.
@@ -182,7 +184,7 @@ impl SessionOutput {
     }
 
     fn is_echo(&self, at: usize, step: &DialogueStep) -> bool {
-        self.text[at..].strip_prefix(&step.typed).is_some_and(|rest| rest.starts_with(['\r', '\n']))
+        begins_with_echo(&self.text.as_bytes()[at..], step.typed.as_bytes())
     }
 
     /// Finds the echo of a line here, or after the blanks that end a prompt.
@@ -193,7 +195,7 @@ impl SessionOutput {
 
     /// Finds the first echo of a line from here on that follows the usual last character of a prompt.
     fn echo_after_sign(&self, from: usize, step: &DialogueStep) -> Option<usize> {
-        let mut places = self.text[from..].match_indices(&step.typed).map(|(at, _)| from + at);
+        let mut places = self.text[from..].char_indices().map(|(at, _)| from + at);
         places.find(|at| {
             self.is_echo(*at, step) && self.text[..*at].trim_end_matches(' ').ends_with(['>', '#', '$'])
         })

@@ -200,6 +200,38 @@ fn keys_that_were_typed_while_the_device_was_sending_get_their_own_answers() {
 }
 
 #[test]
+fn an_echo_that_the_terminal_has_wrapped_shows_where_an_answer_begins() {
+    // The agent types its second line before the prompt `> ` has come, or after it.
+    let two_lines = |line: &str, answer: &str, is_early: bool| {
+        let (prompt, late_prompt) = if is_early { ("", "> ") } else { ("> ", "") };
+        let echo = line.replace("vm", "vm\rm");
+        [
+            "C=1 \\\n".to_owned(),
+            format!("C=1 \\\n{prompt}"),
+            format!("{line}\n"),
+            format!("{late_prompt}{echo}\n{answer}host# "),
+        ]
+    };
+    let turns = |order: &str, before: &str, is_early: bool| {
+        [
+            &["host# ".to_owned()][..],
+            &two_lines("vm 3", &format!("power: {before}\n"), false),
+            &two_lines(&format!("vm 3 {order}"), "", is_early),
+            &two_lines("vm 3", &format!("power: {order}\n"), !is_early),
+        ]
+        .concat()
+    };
+
+    let learned = learned(&[
+        recording("off", Some("3"), Some(0), &turns("off", "on", false)),
+        recording("on", Some("3"), Some(0), &turns("on", "off", true)),
+    ]);
+
+    assert_eq!(orders(&learned).len(), 2, "{}", learned.toml);
+    assert!(learned.proof.serves(), "{:?}\n{}", learned.proof, learned.toml);
+}
+
+#[test]
 fn plugs_that_no_list_shows_can_be_given() {
     let turns = |order: &str, before: &str, after: &str| {
         let show = |state: &str| ["show 3\n".to_owned(), format!("show 3\nOutlet 3: {state}\n> ")];

@@ -5,6 +5,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::script::{ConsoleRecording, RecordedOutput, ReplayKey};
+use crate::protocol::console::echo::find_echoes;
 use crate::wording;
 
 /// The form of an answer, which stays when its values change.
@@ -33,8 +34,10 @@ impl AnswerForm {
     }
 }
 
-/// Moves each answer that was overtaken to its line, if the same line has such an answer elsewhere.
+/// Moves each answer that was overtaken to its line. Echoes show where it ends, or else an answer to the same line elsewhere.
 pub(super) fn untangle(sessions: &mut [ConsoleRecording]) {
+    sessions.iter_mut().for_each(split_at_echoes);
+
     let mut forms: HashMap<String, BTreeSet<AnswerForm>> = HashMap::new();
     for session in &*sessions {
         let mut was_answered = true;
@@ -56,6 +59,31 @@ pub(super) fn untangle(sessions: &mut [ConsoleRecording]) {
             if let Some(length) = longest_first.find_map(|form| form.length_in(&output)) {
                 move_output(&mut session.outputs, first, length, end);
             }
+        }
+    }
+}
+
+/// Gives what precedes the echo of a line to the line before it, if that line was echoed too.
+///
+/// Only an echo after a prompt counts, because some terminals echo all lines before the first one is answered.
+fn split_at_echoes(session: &mut ConsoleRecording) {
+    for [(earlier_end, earlier), (end, line)] in lines(session).array_windows().rev() {
+        let first = session.outputs.partition_point(|output| output.after <= *earlier_end);
+        if session.outputs.get(first).is_none_or(|output| output.after != *end) {
+            continue;
+        }
+
+        let output = session.output_after(*end);
+        let answer = [session.output_after(*earlier_end), output.clone()].concat();
+        let known = answer.len() - output.len();
+        let Some(from) =
+            find_echoes(&answer, earlier).next().map(|at| (at + earlier.len()).saturating_sub(known))
+        else {
+            continue;
+        };
+        let mut echoes = find_echoes(&output[from..], line).map(|at| from + at);
+        if let Some(length) = echoes.find(|length| !matches!(output[..*length], [.., b'\r' | b'\n'])) {
+            move_output(&mut session.outputs, first, length, *earlier_end);
         }
     }
 }
