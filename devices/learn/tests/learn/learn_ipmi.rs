@@ -44,6 +44,24 @@ fn recorded(face: &str) -> IpmiBench {
 }
 
 #[test]
+fn a_malformed_list_of_cipher_suites_is_not_silence() {
+    let mut recordings = corpus("openipmi/ipmi_sim");
+    for named in &mut recordings {
+        let lines = named.transcript.canonical();
+        let answered =
+            String::from_iter(lines.lines().map(|line| match line.split_once(r#","s":0,"from":"agent""#) {
+                Some((time, request)) if request.contains(r#""cmd":84"#) => {
+                    format!("{line}\n{time},\"s\":0,\"from\":\"device\",\"hex\":\"0600ff07\"}}\n")
+                }
+                _ => format!("{line}\n"),
+            }));
+        named.transcript = Transcript::parse(&named.name, &answered).unwrap();
+    }
+
+    assert!(!learned(&recordings).toml.contains("answers-cipher-suites = false"));
+}
+
+#[test]
 fn recorded_bmcs_are_learnt_to_the_byte() {
     let sim = learned(&corpus("openipmi/ipmi_sim"));
     for line in [

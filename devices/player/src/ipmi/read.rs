@@ -104,6 +104,13 @@ impl IpmiEvidence {
                 _ => {}
             }
         }
+
+        // An answer that the recorder could not decode is not silence. A lenient client may have understood it.
+        recording.script.outside.retain(|exchange| {
+            let next = transcript.events.get(exchange.line + 1 - FIRST_EVENT_LINE).map(|event| &event.kind);
+            exchange.answer.is_some()
+                || !matches!(next, Some(EventKind::Say { from: Side::Device, body: MessageBody::Hex(_) }))
+        });
         recording
     }
 
