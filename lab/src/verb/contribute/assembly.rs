@@ -278,6 +278,10 @@ impl AssembledDevice {
     pub(super) fn report(&self) -> Vec<String> {
         let mut lines = self.notes.clone();
         for (name, Verification { shape, comparison }) in &self.fits {
+            // `verify` cannot ask a replay. The notes say how a learned device was checked.
+            if self.is_learned() && comparison.verdict() == FitVerdict::NotCompared {
+                continue;
+            }
             let variant = shape
                 .variant
                 .as_ref()

@@ -129,7 +129,7 @@ impl FactArgs {
             questions.iter().filter(|question| question.given.is_none()).map(Question::option).collect();
         if !missing.is_empty() && !is_terminal() {
             let words = format!(
-                "fencelab cannot ask without a terminal, so these options are needed: {}",
+                "there is no terminal for questions, so these options are needed: {}",
                 missing.join(", ")
             );
             return Err(VerbError::new(ExitKind::Usage, words));
