@@ -104,6 +104,11 @@ impl RealAgent {
         self.call.agent_name()
     }
 
+    /// Returns the path by which the agent is found from any folder.
+    pub(super) fn absolute_program(&self) -> PathBuf {
+        std::path::absolute(&self.program).unwrap_or_else(|_| self.program.clone())
+    }
+
     pub(super) fn has(&self, action: Action) -> bool {
         // The `status` of a plugin succeeds for a node that is off, too.
         if self.is_plugin && action == Action::Status {

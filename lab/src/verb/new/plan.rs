@@ -232,7 +232,7 @@ impl RecordingPlan {
             && self.rounds.contains(&Round::Switch(plug.clone()))
         {
             eprintln!(
-                "  ask for the status of a second plug, which is never switched, and of any other that a command names"
+                "  ask for the status of a second plug, which is never switched, and of any other that a command may reach"
             );
         }
 

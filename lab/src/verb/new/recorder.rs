@@ -50,6 +50,7 @@ impl<'a> Request<'a> {
 }
 
 /// One finished call.
+#[derive(Clone)]
 pub(super) struct RecordedCall {
     pub(super) action: Action,
     /// It is `None` unless the device has answered.
@@ -63,15 +64,20 @@ pub(super) struct RecordedCall {
     pub(super) quotation: String,
 }
 
+/// Returns the state that a `status` has reported. Some agents print it, and end with 0 in any case.
+pub(super) fn reported_state(exit: i32, stdout: &str) -> Option<Power> {
+    let by_exit = match exit {
+        0 => Power::On,
+        2 => Power::Off,
+        _ => return None,
+    };
+    stdout.lines().find_map(|line| line.strip_prefix("Status:")).map_or(Some(by_exit), parse_state)
+}
+
 impl RecordedCall {
-    /// Returns the state that a `status` reports. Some agents print it, and end with 0 in any case.
+    /// Returns the state that a `status` reports.
     pub(super) fn state(&self) -> Option<Power> {
-        let by_exit = match self.exit? {
-            0 => Power::On,
-            2 => Power::Off,
-            _ => return None,
-        };
-        self.stdout.lines().find_map(|line| line.strip_prefix("Status:")).map_or(Some(by_exit), parse_state)
+        reported_state(self.exit?, &self.stdout)
     }
 
     pub(super) fn requests(&self) -> Vec<SentRequest> {

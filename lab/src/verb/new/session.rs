@@ -1,6 +1,7 @@
 //! Plays the rounds of a plan on the real device, and puts its plugs back however that ends.
 
 mod aim;
+mod bank;
 mod first_status;
 mod further_plugs;
 mod restoring;
@@ -324,7 +325,7 @@ impl Session<'_> {
             self.list = lists.into_inner().into_iter().max_by_key(|list| listing::ids(list).len());
             if self.watch.is_none() {
                 eprintln!(
-                    "  The agent does not list the states of all plugs, so fencelab cannot see whether another plug changes state."
+                    "  The agent does not list the states of all plugs, so fencelab may not see whether another plug changes state."
                 );
             }
         }
@@ -455,6 +456,7 @@ impl Session<'_> {
         // An earlier yes was about the recordings that are replaced now. Only a new yes replaces a no.
         let is_replaced = |witness: &mut PowerWitness| witness.plug == plug && witness.lost_power;
         self.folder.notes.witness.take_if(|witness| is_replaced(witness) && !self.is_disabling);
+        let mut bank = None;
         if self.reads_state {
             let status = self.status(plug);
             if status.state() != Some(first) {
@@ -463,6 +465,7 @@ impl Session<'_> {
                 self.note_first_state(plug)?;
                 return Err(VerbError::new(ExitKind::Findings, words + &status.quotation));
             }
+            bank = self.watch_bank(plug, first, &status);
             self.keep(status, Some(first), Observation::default());
         }
 
@@ -471,8 +474,14 @@ impl Session<'_> {
             self.check_doubtful_plug(plug)?;
         }
         let companions = self.find_companions(plug, &away, first.opposite());
+        if let Some(bank) = &mut bank {
+            self.note_bank(bank, &away);
+        }
         let back = self.switch(plug, first)?;
         self.check_companions(plug, &companions, first)?;
+        if let Some(bank) = bank {
+            self.check_bank(&bank)?;
+        }
         let (off, on) = if first == Power::On { (away, back) } else { (back, away) };
         self.check_commands(plug, &off, &on)
     }

@@ -84,6 +84,39 @@ fn a_plug_that_follows_the_spare_plug_is_found_without_a_list() {
         .assert_prints("has followed plug 3");
 }
 
+/// Returns a site whose commands do not spell their plug, and whose `status` reads all plugs at once.
+fn with_masks(command: &str) -> Site {
+    let site = Site::with_strip(&[(r"PUT /outlets/(?<plug>\d+)'", r"PUT /outlets/1(?<plug>\d)'")]);
+    let from_list = r#"is() { ask GET /outlets; [[ $answer == *"Outlet $plug\", \"power\": \"${1^^}"* ]]; }"#;
+    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{from_list}\nswitch() {{"));
+    site.fixture.edit("fence_web", "status list-status", "status");
+    site.fixture.edit("fence_web", COMMAND, &format!(r#"put "1$plug" "$1"; {command}"#));
+    site
+}
+
+#[test]
+fn a_further_plug_is_found_although_no_command_spells_it() {
+    for (command, what) in [
+        (r#"put 16 "$1""#, "plug 6 has followed plug 3"),
+        ("[ $1 = on ] || put 16 off", "plug 6 was on, and is off now"),
+    ] {
+        let site = with_masks(command);
+
+        site.run(AGREED)
+            .assert_exit(Exit::Findings)
+            .assert_prints(what)
+            .assert_prints("Restored: plug 3 is on");
+    }
+}
+
+#[test]
+fn a_plug_that_was_off_all_along_is_not_blamed_on_a_mask() {
+    let site = with_masks(":");
+    site.set_power(6, "off");
+
+    site.run(AGREED).assert_never_prints("ANOTHER PLUG").assert_prints("To test again");
+}
+
 #[test]
 fn a_change_that_adds_a_plug_to_the_command_is_unsafe_on_both_kinds_of_draft() {
     for site in [Site::new(), Site::with_random_words()] {

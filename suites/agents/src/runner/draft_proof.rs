@@ -99,11 +99,8 @@ pub fn replay_failure(
     recordings: &[NamedTranscript],
     secrets: &SecretScan,
 ) -> Option<String> {
-    let plan = Plan { environment: variables, ..Plan::new(Vec::new()) };
-    let jobs = plug_trial::load_jobs(&plan, program, recordings);
-    let job = jobs.first().filter(|_| plug_trial::is_harmless())?;
-    let run = Replayer::new(&plan).ok()?.replay(job, &ReplaySettings::default()).ok()?.run;
-    if run.exit == AgentExit::Code(job.recorded.exit) {
+    let (recorded_exit, run) = replay_first(program, variables, recordings)?;
+    if run.exit == AgentExit::Code(recorded_exit) {
         return None;
     }
 
@@ -114,12 +111,39 @@ pub fn replay_failure(
         return None;
     }
     Some(format!(
-        "the agent exited with {} on the device, but the replay ended with {}{}{}",
-        job.recorded.exit,
+        "the agent exited with {recorded_exit} on the device, but the replay ended with {}{}{}",
         run.exit,
         quote_last_message(&run),
         divergence.map(|it| format!("; {it}")).unwrap_or_default()
     ))
+}
+
+/// Like [`replay_failure`], but returns the agent's exit code and output, if it has sent only the recorded requests.
+#[must_use]
+pub fn replayed_result(
+    program: &Path,
+    variables: AgentVariables,
+    recordings: &[NamedTranscript],
+) -> Option<(i32, String)> {
+    let (_, run) = replay_first(program, variables, recordings)?;
+    let has_deviated = run.device.as_ref().is_none_or(|device| device.has_left_recording);
+    match run.exit {
+        AgentExit::Code(code) if run.made_contact && !has_deviated => Some((code, run.stdout)),
+        _ => None,
+    }
+}
+
+/// Returns the recorded exit code of the first action, and the run on its replay.
+fn replay_first(
+    program: &Path,
+    variables: AgentVariables,
+    recordings: &[NamedTranscript],
+) -> Option<(i32, AgentRun)> {
+    let plan = Plan { environment: variables, ..Plan::new(Vec::new()) };
+    let jobs = plug_trial::load_jobs(&plan, program, recordings);
+    let job = jobs.first().filter(|_| plug_trial::is_harmless())?;
+    let run = Replayer::new(&plan).ok()?.replay(job, &ReplaySettings::default()).ok()?.run;
+    Some((job.recorded.exit, run))
 }
 
 /// Returns whether the agent of a pair has the very code with which a recording of its draft was made.

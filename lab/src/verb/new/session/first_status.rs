@@ -46,10 +46,8 @@ impl Session<'_> {
             name: format!("status-{}.jsonl", index + 1),
             transcript: transcript.clone(),
         });
-        let program = &self.recorder.agent.program;
-        let program = std::path::absolute(program).unwrap_or_else(|_| program.clone());
         replay_failure(
-            &program,
+            &self.recorder.agent.absolute_program(),
             self.recorder.args.test.agent_variables(),
             &Vec::from_iter(named),
             &self.recorder.agent.login.secrets,

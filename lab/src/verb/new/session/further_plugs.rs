@@ -104,6 +104,15 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Returns whether `status` may be called for a plug that the user has not named.
+    pub(super) fn may_ask_for(&self, name: &str) -> bool {
+        self.reads_state
+            && plug_trial::is_harmless()
+            && !self.lists_one_machine()
+            && self.recorder.args.missing_plug.as_deref() != Some("none")
+            && self.recorder.agent.check_serves(name).is_ok()
+    }
+
     /// The `added` numbers are suspects wherever they stand.
     fn find_suspects(
         &self,
@@ -113,13 +122,8 @@ impl Session<'_> {
         added: &[&String],
     ) -> Vec<Suspect> {
         let own = last_word(plug);
-        // A device may count from 0 where its agent counts from 1.
-        let lower = plug.parse::<u32>().ok().and_then(|number| Some(number.checked_sub(1)?.to_string()));
+        let lower = counted_from_zero(plug);
         let listed = self.list.as_deref().map(listing::ids).unwrap_or_default();
-        let may_ask = self.reads_state
-            && plug_trial::is_harmless()
-            && !self.lists_one_machine()
-            && self.recorder.args.missing_plug.as_deref() != Some("none");
 
         let mut suspects = Vec::new();
         for request in commands {
@@ -131,8 +135,7 @@ impl Session<'_> {
                     }
                 }
                 for peer in peers {
-                    let is_askable =
-                        |name: &String| may_ask && self.recorder.agent.check_serves(name).is_ok();
+                    let is_askable = |name: &String| self.may_ask_for(name);
                     let name = name_of(&peer.word);
                     // A 0 is far more often a value than a plug, and some agents take it for their last plug.
                     let is_value = name
@@ -162,6 +165,11 @@ impl Session<'_> {
         }
         suspects
     }
+}
+
+/// A device may count from 0 where its agent counts from 1.
+fn counted_from_zero(plug: &str) -> Option<String> {
+    Some(plug.parse::<u32>().ok()?.checked_sub(1)?.to_string())
 }
 
 /// Returns the small numbers that only `off` sends, unless one of them may be the counterpart of a code for on.

@@ -45,9 +45,8 @@ impl Session<'_> {
             name: format!("{index}-{action}.jsonl"),
             transcript,
         });
-        let agent = self.recorder.agent;
         let variables = self.recorder.args.test.agent_variables();
-        let program = std::path::absolute(&agent.program).unwrap_or_else(|_| agent.program.clone());
+        let program = self.recorder.agent.absolute_program();
 
         let mut places = PlugPlaces::default();
         for [own, other] in plug_trial::dialogues(&program, variables, &Vec::from_iter(named), &second) {
@@ -108,14 +107,32 @@ fn is_number(name: &str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+/// The name of a plug that ends in a number, such as `db09`.
+pub(super) struct NumberedName<'a> {
+    stem: &'a str,
+    pub(super) number: u32,
+    width: usize,
+}
+
+impl<'a> NumberedName<'a> {
+    pub(super) fn parse(plug: &'a str) -> Option<Self> {
+        let stem = plug.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let digits = &plug[stem.len()..];
+        let width = if digits.starts_with('0') { digits.len() } else { 1 };
+        Some(Self { stem, number: digits.parse().ok()?, width })
+    }
+
+    /// Spells another number in the same way.
+    pub(super) fn with_number(&self, number: u32) -> String {
+        format!("{}{number:0width$}", self.stem, width = self.width)
+    }
+}
+
 /// Returns the names after and before a plug, or else a made-up one.
 fn neighbours(plug: &str) -> Vec<String> {
-    let stem = plug.trim_end_matches(|letter: char| letter.is_ascii_digit());
-    let digits = &plug[stem.len()..];
-    if let Ok(number) = digits.parse::<u32>() {
-        let width = if digits.starts_with('0') { digits.len() } else { 1 };
-        let numbers = [number.checked_add(1), number.checked_sub(1).filter(|before| *before > 0)];
-        return numbers.into_iter().flatten().map(|number| format!("{stem}{number:0width$}")).collect();
+    if let Some(name) = NumberedName::parse(plug) {
+        let numbers = [name.number.checked_add(1), name.number.checked_sub(1).filter(|before| *before > 0)];
+        return numbers.into_iter().flatten().map(|number| name.with_number(number)).collect();
     }
 
     if let [letter] = plug.as_bytes()
