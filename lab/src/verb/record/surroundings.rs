@@ -128,7 +128,7 @@ impl Surroundings {
             if is_redirected {
                 this.reach.devices.push(device_inside(args, command, address));
             }
-            if args.link == LinkName::Ssh && args.has_usual_command() {
+            if args.link == LinkName::Ssh {
                 device.trust = this.wrap_ssh(command, address, has_host_network).or_exit(ExitKind::System)?;
                 device.is_ssh = true;
             }

@@ -38,7 +38,7 @@ pub(super) fn of_command(
         && command.is_some_and(|it| !it.has_placeholder("{host}") && !it.has_placeholder("{port}"));
     let mut trust = ClientTrust { authorities, uses_device_address, ..surroundings.device(args).trust };
 
-    // Without a wrapper for ssh, the usual files of known hosts count.
+    // Without a command, no wrapper for ssh names the keys, so the usual files of known hosts count.
     if let (RecordedDevice::At(device), LinkName::Ssh, None) = (device, args.link, &trust.host_keys) {
         let folder = scratch::folder_until_exit();
         let keys =

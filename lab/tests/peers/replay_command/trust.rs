@@ -86,6 +86,38 @@ fn ssh_reaches_only_a_device_whose_key_it_accepts() {
 }
 
 #[test]
+fn the_agent_of_new_judges_its_device_by_its_own_known_hosts() {
+    let fixture = Fixture::new();
+    let asked = fixture.path("asked");
+    let sshd = Sshd::start(&format!("ForceCommand touch {}; false", asked.display()));
+    fixture.copy(sshd.identity(), "key");
+    let port = sshd.address.port();
+    let files = format!(
+        "chmod 600 key; mkdir .ssh; ssh-keyscan -p {port} 127.0.0.1 >right; echo \"[127.0.0.1]:{port} $(ssh-keygen -yf key)\" >wrong"
+    );
+    shell(&fixture, &files).assert_success();
+
+    for (own, usual, is_reached) in
+        [("wrong", "right", false), ("right", "wrong", true), ("none", "wrong", true)]
+    {
+        let ssh = format!(
+            "ssh -F none -i $identity_file -o UserKnownHostsFile={} -o StrictHostKeyChecking=accept-new",
+            fixture.path_text(own)
+        );
+        fixture.write_program(
+            "fence_box",
+            &format!("#!/bin/sh\neval \"$(cat)\"\nexec {ssh} -p $ipport $ip $action\n"),
+        );
+        let options = format!("ip=127.0.0.1 ipport={port} identity_file=$PWD/key");
+        let new = format!("HOME=$PWD fencelab new --link ssh --device {} --yes -- ./fence_box", sshd.address);
+
+        let run = shell(&fixture, &format!("cp {usual} .ssh/known_hosts; printf '%s\\n' {options} | {new}"));
+
+        assert_eq!(std::fs::remove_file(&asked).is_ok(), is_reached, "{own}: {}", run.text());
+    }
+}
+
+#[test]
 fn the_recorder_logs_in_only_for_a_client_with_its_key() {
     let fixture = Fixture::new();
     let sshd = Sshd::start(&format!("ForceCommand touch {}; echo OK", fixture.path_text("switched")));
