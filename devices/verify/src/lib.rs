@@ -25,6 +25,7 @@ use fencelab_devices::{DeviceSpec, ParsedDescription, SiteVariation};
 use fencelab_player::NamedTranscript;
 use fencelab_player::answer_times::{without_answer_times, without_invented};
 use fencelab_player::story::EvidenceLine;
+use fencelab_player::trial::Trial;
 use serde_json::Value;
 
 pub use comparison::{Comparison, DifferenceWeight, FitRank, FitVerdict, WeightedDifference};
@@ -260,6 +261,13 @@ fn compare(spec: &Arc<DeviceSpec>, recording: &DeviceRecording) -> Result<Compar
             let mut compared = results.next().transpose()?;
             if let Some(comparison) = compared.as_mut().filter(|comparison| comparison.identity == 0) {
                 vendor::compare_header(spec, &named.transcript.header.device.vendor, comparison);
+            }
+            // Each site has its own plugs, so the device was given every plug that the recording names.
+            if Trial::of(named) == Some(Trial::MissingPlug) {
+                let differences = compared.iter_mut().flat_map(|comparison| &mut comparison.differences);
+                for difference in differences.filter(|it| it.weight == DifferenceWeight::Switching) {
+                    difference.weight = DifferenceWeight::Remark;
+                }
             }
             compared
         }

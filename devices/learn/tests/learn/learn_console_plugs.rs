@@ -8,6 +8,7 @@ use fencelab_devices::fault::RequestKind;
 use fencelab_devices::{Credentials, Device};
 use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTranscript, learn};
 use fencelab_transcript::{Map, Side, TranscriptEvent};
+use fencelab_verify::{FitVerdict, verify_evidence};
 
 use crate::learn_console::{learned, orders, recording, says};
 
@@ -247,6 +248,19 @@ fn a_missing_plug_teaches_only_the_refusal() {
     let draft = learned(&[outlet_3(), vec![missing]].concat());
     assert_eq!(plugs(&draft), ["3"]);
     assert_eq!(last_answer(&draft, &["show 42"]), "No outlet 42\n> ");
+}
+
+#[test]
+fn a_draft_with_named_plugs_fits_the_recording_of_a_missing_one() {
+    let state = |name| off_and_on(name, &format!("show {name}"), ["State: running\n", "State: stopped\n"]);
+    let missing =
+        trial("missing-plug", session("status", Some("nosuch"), 1, &[("show nosuch", "No such machine\n")]));
+    let draft = learned(&[state("web"), state("db"), vec![missing.clone()]].concat());
+
+    let comparison = verify_evidence(&draft.spec, missing).unwrap();
+
+    assert_ne!(comparison.verdict(), FitVerdict::Differs, "{:?}", comparison.differences);
+    assert!(!comparison.differences.is_empty());
 }
 
 #[test]
