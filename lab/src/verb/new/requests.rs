@@ -13,6 +13,8 @@ use crate::dialogue::is_http;
 const LONG_WORD: usize = 6;
 /// Fewer printable bytes in a frame are taken for numbers.
 const SHORTEST_NAME: usize = 4;
+/// The word for a byte that counts the frames.
+const COUNTER: &str = "counter";
 const QUOTED_CHARS: usize = 200;
 
 /// One request of an agent.
@@ -68,7 +70,13 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
     // A console may echo each character before the next one is typed.
     let mut typed = String::new();
     for event in events {
-        let EventKind::Say { from, body } = &event.kind else { continue };
+        let EventKind::Say { from, body } = &event.kind else {
+            // The last command of a session need not end with a newline.
+            if matches!(event.kind, EventKind::Open(_)) {
+                requests.extend(unfinished_line(&mut typed));
+            }
+            continue;
+        };
         match (from, body) {
             (Side::Device, _) => {
                 if let Some(SentRequest { is_answered, is_refused, .. }) = requests.last_mut() {
@@ -86,7 +94,14 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
                 });
             }
             (_, MessageBody::Text(text)) if is_binary(text) => {
-                requests.push(SentRequest::from_frame(&text.as_bytes().into()))
+                // A frame with a name, such as a topic of MQTT, is better compared by its words.
+                let has_name = text.split(char::is_control).any(|run| run.len() >= SHORTEST_NAME);
+                let words = text.replace(char::is_control, " ");
+                requests.push(if has_name {
+                    SentRequest::new(&words)
+                } else {
+                    SentRequest::from_frame(&text.as_bytes().into())
+                });
             }
             (_, MessageBody::Text(text)) => {
                 typed += text;
@@ -101,18 +116,40 @@ pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
             }
         }
     }
-    requests.extend((!typed.trim().is_empty()).then(|| SentRequest::new(&typed)));
+    requests.extend(unfinished_line(&mut typed));
+    hide_counters(&mut requests);
     requests
 }
 
-/// A transcript stores a binary frame as text if its bytes happen to be valid UTF-8. One with a name, such as a topic of
-/// MQTT, is better compared by its words.
+fn unfinished_line(typed: &mut String) -> Option<SentRequest> {
+    Some(std::mem::take(typed)).filter(|line| !line.trim().is_empty()).map(|line| SentRequest::new(&line))
+}
+
+/// A transcript stores a binary frame as text if its bytes happen to be valid UTF-8.
 fn is_binary(text: &str) -> bool {
     const TYPED_CONTROLS: &str = "\r\n\t\x03\x04\x08\x1b\x7f";
-    let has_name = text.split(char::is_control).any(|run| run.len() >= SHORTEST_NAME);
-    let has_binary =
-        text.replace("\r\0", "").contains(|it: char| it.is_control() && !TYPED_CONTROLS.contains(it));
-    text.len() > 1 && has_binary && !has_name
+    text.len() > 1
+        && text.replace("\r\0", "").contains(|it: char| it.is_control() && !TYPED_CONTROLS.contains(it))
+}
+
+/// Replaces a byte that grows by one with each frame of a call, so that it is not taken for a plug.
+///
+/// If the frames differ in nothing else, they may be one command for several plugs.
+fn hide_counters(requests: &mut [SentRequest]) {
+    let Some(first) =
+        requests.first().filter(|_| requests.len() > 2 && requests.iter().all(|it| it.is_frame))
+    else {
+        return;
+    };
+    let counts_up = |at: &usize| {
+        let byte = |request: &SentRequest| u8::from_str_radix(request.words.get(*at)?, 16).ok();
+        let rest = |request: &SentRequest| [&request.words[..*at], &request.words[at + 1..]].concat();
+        requests.array_windows().all(|[a, b]| byte(a).is_some_and(|a| Some(a.wrapping_add(1)) == byte(b)))
+            && requests.iter().any(|request| rest(request) != rest(first))
+    };
+    if let Some(at) = (0..first.words.len()).find(counts_up) {
+        requests.iter_mut().for_each(|request| COUNTER.clone_into(&mut request.words[at]));
+    }
 }
 
 /// The requests of `status` for a spare plug. They are empty for an agent that has none.
@@ -254,6 +291,8 @@ pub(super) fn words(text: &str) -> Vec<String> {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use fencelab_transcript::Map;
+
     use super::*;
 
     pub(crate) fn call(requests: &str) -> Vec<SentRequest> {
@@ -277,7 +316,7 @@ pub(super) mod tests {
     #[test]
     fn a_frame_is_binary_even_if_it_is_valid_text() {
         assert!(is_binary("\0\x01\0\0\0\x06\x01\x05\0\n\0\0"));
-        assert!(!["off 3\r\0", "\x1b[A\r\n", "\x01", "0\x0a\0\x06relay3ON"].into_iter().any(is_binary));
+        assert!(!["off 3\r\0", "\x1b[A\r\n", "\x01"].into_iter().any(is_binary));
     }
 
     #[test]
@@ -287,6 +326,33 @@ pub(super) mod tests {
         let off = [frame([2, 5, 2, 0]), frame([3, 1, 2, 1])];
 
         assert_eq!(Vec::from_iter(status.further(&off).iter().map(|it| &it.text)), ["02 05 02 00"]);
+    }
+
+    /// Returns the words of each request, where each message has a session of its own.
+    fn words_of(messages: &[&str]) -> Vec<String> {
+        let events = (1..).zip(messages).flat_map(|(session, text)| {
+            let at = std::time::Duration::ZERO;
+            [
+                TranscriptEvent::open(at, session, Map::new()),
+                TranscriptEvent::say_text(at, session, Side::Agent, *text),
+            ]
+        });
+        read(&Vec::from_iter(events)).iter().map(|request| request.words.join(" ")).collect()
+    }
+
+    #[test]
+    fn messages_without_a_newline_are_not_joined() {
+        assert_eq!(words_of(&["off web", "off nas"]), ["off web", "off nas"]);
+        assert_eq!(
+            words_of(&["\0\x0aplug/nas\0OFF", "\0\x0bplug/web\0OFF"]),
+            ["plug nas OFF", "plug web OFF"]
+        );
+    }
+
+    #[test]
+    fn a_counter_is_hidden_but_a_row_of_plugs_is_not() {
+        assert_eq!(words_of(&["\0\x01\x03", "\0\x02\x06", "\0\x03\x03"])[2], "00 counter 03");
+        assert_eq!(words_of(&["\0\x01\x05", "\0\x02\x05", "\0\x03\x05"])[2], "00 03 05");
     }
 
     #[test]
