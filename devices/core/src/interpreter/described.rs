@@ -443,14 +443,17 @@ impl InterpreterSpec {
 
     /// Returns the display name of each plug, by its id. They come from the first column whose texts all
     /// differ, and in which no text is empty or the id of any plug, including its own. Without such a column,
-    /// there are none.
+    /// there are none. The columns in which a draft keeps the layout of its lists never count.
     pub(crate) fn display_names(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
         let are_usable = |names: &BTreeMap<String, String>| {
             let texts: BTreeSet<&String> = names.values().collect();
             let is_plug_id = |text: &&String| plugs.iter().any(|(plug, _)| plug == *text);
             texts.len() == names.len() && !texts.iter().any(|text| text.is_empty() || is_plug_id(text))
         };
-        self.plug_columns(plugs).into_iter().map(|names| names.by_plug).find(are_usable).unwrap_or_default()
+        let is_layout =
+            |column: &str| column == "row" || column.starts_with("before") || column.starts_with("behind");
+        let columns = self.plug_columns(plugs).into_iter().filter(|names| !is_layout(&names.column));
+        columns.map(|names| names.by_plug).find(are_usable).unwrap_or_default()
     }
 
     /// Returns the text of each column for each plug.

@@ -91,6 +91,15 @@ fn each_listed_machine_is_chosen_by_its_id() {
 }
 
 #[test]
+fn the_text_before_a_state_is_not_the_name_of_its_plug() {
+    let list = |state| format!(" 4    web   {state}\n 7    dns   ON\n 9    log   ON\n");
+    let draft = learned(&off_and_on("web", "show", [&list("ON"), &list("OFF")]));
+
+    assert_eq!(plugs(&draft), ["web", "dns", "log"]);
+    assert!(draft.toml.contains("before1") && draft.spec.display_names().is_empty(), "{}", draft.toml);
+}
+
+#[test]
 fn a_list_without_states_is_a_status_for_faults() {
     let (device, _) = type_at(&learned(&hypervisor()), &["vms"]);
     assert_eq!(device.requests().last().unwrap().kind, RequestKind::Status);
