@@ -55,6 +55,9 @@ impl PairAnswer {
         let mut notes = Vec::new();
         if answer != Answer::Failed || open.rating < SafetyRating::Undecided {
             notes.clone_from(&open.conditions);
+        } else if whole.rating == SafetyRating::Undecided {
+            // A mild finding must not hide that the graver question is open.
+            notes.push(whole.sentence.clone());
         }
         notes.extend(deception(open).filter(|_| label == SafetyRating::Safe.label()));
         Self { answer, subject: pair_name(open), label, sentence, notes }

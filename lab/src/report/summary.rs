@@ -314,6 +314,9 @@ mod tests {
         assert!(
             headline(&run).starts_with("fence_mine on acme/pdu: FAILED. It fences safely, but `off` leaves")
         );
+
+        run.report.coverage[0].only_plug = Some("3".to_owned());
+        assert!(answer::pair_answers(&run)[0].notes[0].starts_with("Only plug 3 could be tested"));
     }
 
     #[test]
