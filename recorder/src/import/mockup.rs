@@ -48,8 +48,8 @@ pub enum MockupError {
     Archive(#[from] zip::result::ZipError),
     /// No resource is the root of a service.
     #[error(
-        "no Redfish service was found: no file contains a resource whose `@odata.id` begins with \
-         /redfish/v1"
+        "it holds no recording. It is no Redfish mockup either, because no file has a resource whose `@odata.id` \
+         begins with /redfish/v1"
     )]
     NoService,
     /// There is no resource, and these files cannot be parsed.

@@ -115,6 +115,7 @@ fn the_agent_of_new_judges_its_device_by_its_own_known_hosts() {
 
         assert_eq!(std::fs::remove_file(&asked).is_ok(), is_reached, "{own}: {}", run.text());
     }
+    assert!(!fixture.path("none").exists(), "ssh has stored the recorder's key");
 }
 
 #[test]
