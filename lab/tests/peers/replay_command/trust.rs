@@ -152,6 +152,28 @@ fn curl_reaches_only_a_device_whose_certificate_it_accepts_also_over_old_tls() {
 }
 
 #[test]
+fn the_recorder_uses_no_version_or_cipher_that_its_client_refuses() {
+    let fixture = Fixture::new();
+    make_certificates(&fixture);
+    let cbc = "ECDHE-RSA-AES128-SHA256";
+
+    for (ciphers, options, is_reached) in [
+        (cbc, "-k", true),
+        (cbc, "-k --ciphers ECDHE-RSA-AES128-GCM-SHA256", false),
+        (cbc, "-k --tlsv1.3", false),
+        // With this cipher, the device shows no certificate at all.
+        ("AECDH-AES128-SHA", "--cacert device.pem --ciphers ALL:@SECLEVEL=0", false),
+    ] {
+        let (_server, address) = serve(&fixture, ciphers);
+
+        let run = record(&fixture, "https", &address, &format!("curl -sf {options} https://{address}/off"));
+
+        let was_reached = std::fs::remove_file(fixture.path("requests")).is_ok();
+        assert_eq!(was_reached, is_reached, "{ciphers}, {options}: {}", run.text());
+    }
+}
+
+#[test]
 fn an_authority_counts_only_in_the_list_that_has_it() {
     let fixture = Fixture::new();
     make_certificates(&fixture);

@@ -1,6 +1,7 @@
 //! Relays HTTPS. TLS cannot be observed passively, so it is terminated on both sides: the client sees a
 //! certificate of the lab, which is valid only if the device's own is valid by the client's authorities.
 
+mod client_offer;
 mod device_check;
 mod imitation;
 mod openssl;
@@ -18,6 +19,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use self::client_offer::ClientOffer;
 use self::device_check::{ChainObserver, DeviceStanding, read_authorities};
 use self::openssl::{OpensslError, OpensslSide};
 use super::DeviceAddress;
@@ -65,14 +67,14 @@ pub(super) async fn relay(
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
-    let mut device = match connect(device, address, certificate, &trust.authorities).await {
+    let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
+    let mut device = match connect(device, address, &client, certificate, &trust.authorities).await {
         Ok(connected) => connected,
         Err(why) => return reporters.refuse(Map::new(), why),
     };
     let mut details = Map::new();
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
 
-    let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
     device.standing.names.take_if(|_| !trust.uses_device_address);
     let hint = describe_certificate(&device.standing);
     let mut client = match accept(client, &route.names(), &device.standing, device.is_old).await {
@@ -133,6 +135,7 @@ async fn accept(
 async fn connect(
     device: TcpStream,
     address: &DeviceAddress,
+    client: &TcpStream,
     certificate: Option<ClientCertificate>,
     authorities: &[TrustSource],
 ) -> Result<TlsDevice, String> {
@@ -171,13 +174,20 @@ async fn connect(
             return Err(format!("the device refuses the client's certificate: {error}"));
         }
         Err(_) if offer.was_asked() => return Err(ASKS_FOR_CERTIFICATE.to_owned()),
-        Err(error) => {
-            (format!("the TLS handshake with the device failed ({error}), and older TLS was tried too"), true)
-        }
+        Err(error) => (
+            format!(
+                "the TLS handshake with the device failed ({error}), and the older versions and ciphers that the client offers were tried too"
+            ),
+            true,
+        ),
     };
 
     let trusted = Vec::from_iter(authorities.iter().flat_map(|source| read_authorities(&source.file)));
-    match timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(address, &trusted)).await {
+    let old = async {
+        let limit = if is_old { ClientOffer::peek(client).await } else { None };
+        OpensslSide::connect(address, limit, &trusted).await
+    };
+    match timeout(HANDSHAKE_TIMEOUT, old).await {
         Ok(Ok((side, chain))) => {
             Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), standing: judge(&chain)?, is_old })
         }
@@ -280,8 +290,9 @@ mod tests {
         let (accepted, _) = listener.accept().await.unwrap();
         let address = DeviceAddress::from(listener.local_addr().unwrap());
         let standing = DeviceStanding::default();
+        let client = TcpStream::connect(address.socket).await.unwrap();
         let far = accept(accepted, &[], &standing, false);
-        let (near, far) = tokio::join!(connect(socket, &address, None, &[]), far);
+        let (near, far) = tokio::join!(connect(socket, &address, &client, None, &[]), far);
         let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {
             panic!("not rustls")
         };

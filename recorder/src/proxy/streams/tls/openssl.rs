@@ -18,10 +18,10 @@ use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout};
 use super::super::DeviceAddress;
 use super::super::http::HttpTransport;
 use super::READ_BYTES;
+use super::client_offer::ClientOffer;
 
-/// These options allow all that OpenSSL has.
-const CLIENT: &str =
-    "s_client -nocommands -min_protocol TLSv1 -cipher ALL:@SECLEVEL=0 -legacy_server_connect -no-CApath";
+/// All ciphers with which a device shows a certificate. Without one, OpenSSL would report a successful verification.
+const CIPHERS: &str = "ALL:!aNULL:@SECLEVEL=0";
 /// The time that the program has to send its last bytes.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -52,27 +52,29 @@ impl OpensslSide {
     /// only if the relayed connection has the same certificate.
     pub(super) async fn connect(
         address: &DeviceAddress,
+        offer: Option<ClientOffer>,
         authorities: &[CertificateDer<'_>],
     ) -> Result<(Self, CertificateChain), OpensslError> {
-        let (mut side, is_trusted) = Self::handshake(address, authorities).await?;
+        let limits = limits(offer)?;
+        let client = || client(address, &limits);
+        let (mut side, is_trusted) = Self::handshake(client(), authorities).await?;
         if !is_trusted {
             return Ok((side, Vec::new()));
         }
         side.finish().await;
 
-        let shown = client(address).args(["-showcerts", "-no-CAfile"]).stdin(Stdio::null()).output().await?;
+        let shown = client().args(["-showcerts", "-no-CAfile"]).stdin(Stdio::null()).output().await?;
         let chain = Vec::from_iter(CertificateDer::pem_slice_iter(&shown.stdout).flatten());
-        let (side, is_same) = Self::handshake(address, chain.get(..1).unwrap_or_default()).await?;
+        let (side, is_same) = Self::handshake(client(), chain.get(..1).unwrap_or_default()).await?;
         Ok((side, if is_same { chain } else { Vec::new() }))
     }
 
     /// Also returns whether the device's chain leads to one of these certificates.
     async fn handshake(
-        address: &DeviceAddress,
+        mut command: tokio::process::Command,
         trusted: &[CertificateDer<'_>],
     ) -> Result<(Self, bool), OpensslError> {
         let file = pem_file(trusted)?;
-        let mut command = client(address);
         // With this option, only the device's bytes go to standard output.
         command.arg("-brief");
         if trusted.is_empty() {
@@ -111,8 +113,24 @@ pub(super) fn output(mut command: Command) -> io::Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-fn client(address: &DeviceAddress) -> tokio::process::Command {
-    let mut client = tokio::process::Command::from(command(CLIENT));
+/// Returns the options that allow the versions and ciphers of an offer. Without one, they allow all.
+fn limits(offer: Option<ClientOffer>) -> io::Result<String> {
+    let Some(ClientOffer { ciphers, oldest_version }) = offer else {
+        return Ok(format!("-min_protocol TLSv1 -cipher {CIPHERS}"));
+    };
+
+    // Each line begins like `0xC0,0x27 - ECDHE-RSA-AES128-SHA256`.
+    let known = output(command(&format!("ciphers -V {CIPHERS}")))?;
+    let known = String::from_utf8_lossy(&known);
+    let names = ciphers.iter().filter_map(|[high, low]| {
+        known.split_once(&format!("0x{high:02X},0x{low:02X} - "))?.1.split(' ').next()
+    });
+    Ok(format!("-min_protocol {oldest_version} -cipher {}:@SECLEVEL=0", Vec::from_iter(names).join(":")))
+}
+
+fn client(address: &DeviceAddress, limits: &str) -> tokio::process::Command {
+    let options = format!("s_client -nocommands -legacy_server_connect -no-CApath {limits}");
+    let mut client = tokio::process::Command::from(command(&options));
     client.arg("-connect").arg(address.socket.to_string()).kill_on_drop(true);
     client.args(address.name.iter().flat_map(|name| ["-servername", name.as_str()]));
     client
