@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, Fault, Power};
 use fencelab_learn::{LearnOptions, NamedTranscript, ReplayDraft, ReplayDraftError, StateWords};
-use fencelab_transcript::{EventKind, MessageBody, RecordedBytes};
+use fencelab_transcript::{EventKind, Map, MessageBody, RecordedBytes, Side, TranscriptEvent};
 
 use crate::learn_console::recording;
 
@@ -316,6 +316,28 @@ fn one_session_with_an_off_and_an_on_is_enough() {
 
 #[test]
 fn a_byte_that_counts_the_frames_may_have_any_value_and_is_repeated() {
+    assert_counter_is_found(|_| ());
+}
+
+#[test]
+fn a_counter_may_go_on_in_the_next_connection() {
+    assert_counter_is_found(|events| {
+        let mut session = 0;
+        let mut split = Vec::new();
+        for mut event in events.drain(..).filter(|event| !matches!(event.kind, EventKind::Open(_))) {
+            if matches!(event.kind, EventKind::Say { from: Side::Agent, .. }) {
+                session += 1;
+                split.push(TranscriptEvent::open(event.at, session, Map::new()));
+            }
+            event.session *= session;
+            split.push(event);
+        }
+        *events = split;
+    });
+}
+
+#[track_caller]
+fn assert_counter_is_found(change: fn(&mut Vec<TranscriptEvent>)) {
     let mut recordings = [
         relay_board("status", 0, "51"),
         relay_board("off", 0, "510050"),
@@ -330,6 +352,7 @@ fn a_byte_that_counts_the_frames_may_have_any_value_and_is_repeated() {
         for (turn, bytes) in (2..).zip(bodies) {
             *bytes = RecordedBytes::from([vec![turn / 2], bytes.to_lossy()].concat());
         }
+        change(&mut named.transcript.events);
     }
     let mut client = Client::new(&recordings, "");
     let counted = |number: u8, code| [vec![number], frame(code)].concat();

@@ -242,7 +242,7 @@ impl Face for ConsolePlayer {
     }
 
     fn listener(&self, credentials: &Credentials) -> TrafficListener {
-        TrafficListener::for_streams(self.carrier == ConsoleCarrier::Telnet, credentials)
+        TrafficListener::for_streams(self.negotiates, credentials)
     }
 
     fn divergences(&self) -> &[ReplayDivergence] {

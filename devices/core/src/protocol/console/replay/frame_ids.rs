@@ -1,7 +1,7 @@
 //! Finds the bytes of frames that only identify a request or a client, such as the transaction id of Modbus.
 //!
-//! No format is known here. A byte is an id if it counts the frames of a session, or if it differs between two calls
-//! of `status` that have found the same state.
+//! No format is known here. A byte is an id if it counts the frames of a session or of a call, or if it differs between
+//! two calls of `status` that have found the same state.
 //!
 //! An id in a frame may have any value, and the answer echoes that value. The first frame of a session may also contain a
 //! name that changes with each call but has a fixed length, such as an MQTT client id.
@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fencelab_transcript::Transcript;
+use fencelab_transcript::actions::MarkedAction;
 
 use super::frames::answered_ends;
 use super::script::{ConsoleRecording, ReplayKey};
@@ -81,7 +82,15 @@ pub(super) fn mask_ids(transcript: &Transcript, sessions: &mut [ConsoleRecording
         }
     }
 
-    if let Some(position) = (0..HEADER_MAX).find(|position| is_counter(sessions, *position)) {
+    // A client that opens a connection for each request may go on counting.
+    let calls =
+        Vec::from_iter(transcript.actions().iter().filter_map(|action| sessions_of(action, sessions)));
+    let counts = |position: &usize| {
+        is_counter(sessions.chunks(1), *position)
+            || is_echoed(sessions, *position)
+                && is_counter(calls.iter().map(|call| &sessions[call.clone()]), *position)
+    };
+    if let Some(position) = (0..HEADER_MAX).find(counts) {
         ids.mask(sessions, position);
     }
     mask_client_names(sessions, &twins);
@@ -93,16 +102,22 @@ fn twin_sessions(transcript: &Transcript, sessions: &[ConsoleRecording]) -> Vec<
     let mut earlier_calls = BTreeMap::new();
     let mut twins = Vec::new();
     for action in transcript.actions() {
-        let (Some(power), Some(end)) = (action.found_power(), action.end) else { continue };
-        let [first, last] =
-            [action.begin, end].map(|mark| sessions.partition_point(|it| it.opened.0 < mark.line()));
-
+        let (Some(power), Some(call)) = (action.found_power(), sessions_of(&action, sessions)) else {
+            continue;
+        };
         let key = (action.plug(), crate::plant::Power::from(power).to_string());
-        if let Some(earlier) = earlier_calls.insert(key, first..last) {
-            twins.extend(earlier.zip(first..last).map(<[usize; 2]>::from));
+        if let Some(earlier) = earlier_calls.insert(key, call.clone()) {
+            twins.extend(earlier.zip(call).map(<[usize; 2]>::from));
         }
     }
     twins
+}
+
+/// Returns the sessions that a finished action has opened.
+fn sessions_of(action: &MarkedAction<'_>, sessions: &[ConsoleRecording]) -> Option<Range<usize>> {
+    let [first, last] =
+        [action.begin, action.end?].map(|mark| sessions.partition_point(|it| it.opened.0 < mark.line()));
+    Some(first..last)
 }
 
 /// Masks what differs in the frame with which a client introduces itself, such as the client id of MQTT.
@@ -163,13 +178,17 @@ fn is_echoed(sessions: &[ConsoleRecording], position: usize) -> bool {
     })
 }
 
-/// A client that asks for one plug after the other counts too. So a session must also repeat one of several requests.
-fn is_counter(sessions: &[ConsoleRecording], position: usize) -> bool {
+/// Returns whether a byte counts the frames within each group of sessions.
+///
+/// A client that asks for one plug after the other counts too. So a group must also repeat one of several requests.
+fn is_counter<'a>(groups: impl Iterator<Item = &'a [ConsoleRecording]>, position: usize) -> bool {
     let mut is_shown = false;
-    for session in sessions {
+    for group in groups {
         let mut numbers: Vec<u8> = Vec::new();
         let mut forms = BTreeSet::new();
-        for frame in frames(session) {
+        for (session, frame) in
+            group.iter().flat_map(|it| frames(it).into_iter().map(move |frame| (it, frame)))
+        {
             let Some(number) = byte_at(session, &frame, position) else { return false };
             let at = frame.start + position;
             numbers.push(number);
