@@ -1,6 +1,6 @@
 //! Parses console transcripts into sessions: the login, and then each input with its answer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -213,18 +213,24 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
     Ok(read)
 }
 
-/// Lets a logout end each session, if it has ended one. It is chance whether the device or the client hangs up
-/// first.
+/// Gives a logout the same result in each session. It is chance whether the device or the client hangs up first, and how
+/// much of the goodbye arrives before that.
 fn complete_logouts(visits: &mut [ParsedSession]) {
-    let mut last_steps = visits.iter().filter_map(|visit| visit.steps.last());
-    let Some(seen) = last_steps.find(|step| step.ends && super::orders::is_logout(&step.typed)) else {
-        return;
+    // A logout may have any wording, such as `/X`. The console then never shows its prompt again.
+    let steps = || visits.iter().flat_map(|visit| &visit.steps);
+    let prompted =
+        BTreeSet::from_iter(steps().filter(|step| !step.prompt().is_empty()).map(|step| &step.typed));
+    let is_logout = |step: &&DialogueStep| match step.ends {
+        true => super::orders::is_logout(&step.typed),
+        false => !prompted.is_empty() && !prompted.contains(&step.typed) && !step.output.is_empty(),
     };
+    let logouts = visits.iter().filter_map(|visit| visit.steps.last()).filter(is_logout);
+    let Some(seen) = logouts.max_by_key(|step| (step.ends, step.output.len())) else { return };
 
-    let (line, goodbye) = (seen.typed.clone(), seen.output.clone());
+    let (line, goodbye, ends) = (seen.typed.clone(), seen.output.clone(), seen.ends);
     for step in visits.iter_mut().filter_map(|visit| visit.steps.last_mut()) {
         if step.typed == line && (goodbye.starts_with(&step.output) || line.starts_with(&step.output)) {
-            (step.output, step.ends) = (goodbye.clone(), true);
+            (step.output, step.ends) = (goodbye.clone(), step.ends || ends);
         }
     }
 }

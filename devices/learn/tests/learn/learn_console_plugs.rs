@@ -154,6 +154,17 @@ fn a_logout_ends_the_session_even_if_a_client_was_faster_once() {
 }
 
 #[test]
+fn a_goodbye_that_one_client_has_missed_makes_no_further_mode() {
+    let hasty = recording("monitor", None, Some(0), &["> ", "/X\n"].map(str::to_owned));
+    let patient = recording("list", None, Some(0), &["> ", "/X\n", "Disconnected.\n"].map(str::to_owned));
+
+    let draft = learned(&[vec![hasty, patient], outlet_3()].concat());
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+    assert_eq!(last_answer(&draft, &["show 3", "/X"]), "Disconnected.\n");
+}
+
+#[test]
 fn commands_that_come_with_the_ssh_connection_are_learnt() {
     let recordings = [("off", "on"), ("on", "off")].map(|(action, before)| {
         let mut events = Vec::new();
