@@ -6,6 +6,7 @@ use std::process::Command;
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 use nix::sys::signal::Signal;
 
+use crate::fixture::Fixture;
 use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
@@ -236,4 +237,30 @@ fn an_agent_that_was_recorded_by_its_address_can_be_replayed() {
     let client = "fence_ipmilan --ip=192.0.2.5 --lanplus --username=lab --password=PASSWORD --action=status";
     let (fixture, _) = record_by_address("dell/idrac9 --port 623", "ipmi", client);
     fixture.run("replay out.jsonl --junit out.xml").assert_success();
+}
+
+#[test]
+fn an_agent_of_new_never_gets_the_address_that_freeipmi_takes_for_its_own_bmc() {
+    let fixture = Fixture::new();
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
+    let (port, (user, password)) = (sim.address.port(), IpmiSim::LOGIN);
+    let agent = format!(
+        r#"#!/bin/sh
+eval "$(cat)"
+[ "$ip" != 127.0.0.1 ] || exit 1
+power() {{ IPMI_PASSWORD=$password ipmitool -I lanplus -C 3 -H "$ip" -p {port} -U "$username" -E power "$1"; }}
+case $action in
+on | off) power "$action" ;;
+status) case $(power status) in *on) ;; *off) exit 2 ;; *) exit 1 ;; esac ;;
+*) exit 1 ;;
+esac
+"#
+    );
+    fixture.write_program("fence_box", &agent);
+    let new =
+        format!(r#""$0" new --link ipmi --device {} --yes --settle 2s --suite regression"#, sim.address);
+    let line =
+        format!("printf '%s\\n' ip=127.0.0.1 username={user} password={password} | {new} -- ./fence_box");
+
+    fixture.run_command(&mut fixture.shell(&line)).assert_success();
 }

@@ -282,9 +282,11 @@ fn device_inside(args: &RecordArgs, command: &RecordedCommand, device: &DeviceAd
     let keeps_address =
         args.has_usual_command() && (!is_indirect || address.is_ipv4() && !address.is_loopback());
     let is_by_name = args.has_usual_command() && !address.is_loopback() && !command.has_placeholder("{host}");
+    // FreeIPMI takes 127.0.0.1 for an order to use the BMC of this machine.
+    let needs_remote_look = args.link == LinkName::Ipmi && command.has_placeholder("{host}");
     let address = if keeps_address {
         address
-    } else if is_by_name && args.network.host_network {
+    } else if is_by_name && args.network.host_network || needs_remote_look {
         FixedDevice::address_of_name(args.place.as_ref().map_or(0, |place| place.position as u16))
     } else {
         IpAddr::V4(Ipv4Addr::LOCALHOST)

@@ -144,7 +144,11 @@ impl ProcessEnvironment {
         let mut bind = || -> io::Result<_> {
             let [address, next] = local_address::device_addresses(form, self.next_address_pair());
             // A recorded request may hold the address at which the agent saw the recording proxy.
-            let is_replay = target.with(|device, _| emulation::is_replay(device.spec()));
+            // No request of IPMI does, and FreeIPMI takes that address, if it has no port, for the machine's own BMC.
+            let is_replay = target.with(|device, _| {
+                let spec = device.spec();
+                emulation::is_replay(spec) && (sandbox.is_none() || spec.faces[face].protocol() != "ipmi")
+            });
             let address = if is_replay { Ipv4Addr::LOCALHOST.into() } else { address };
             if let Some((sandbox, port)) = &mut sandbox {
                 let is_tied = target.with(|device, _| has_recorded_address(device.spec()));
