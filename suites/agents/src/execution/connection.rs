@@ -59,11 +59,15 @@ pub(crate) fn write_files(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Makes ssh ignore the settings of the user and of the machine, and the user's keys. These arguments are no
-/// part of a case, whose options stored reports and journals refer to. A later `-F` overrides ours.
+/// Makes ssh ignore the user's and the machine's settings and keys, and accept the host key of the emulated device.
+///
+/// These arguments are no part of a case, whose options stored reports and journals refer to. A later `-F` overrides ours.
 pub(crate) fn ignore_ssh_settings(options: &mut BTreeMap<String, String>) {
     if let Some(arguments) = options.get_mut("ssh_options").filter(|arguments| !arguments.is_empty()) {
-        arguments.insert_str(0, "-F /dev/null -o IdentityFile=none ");
+        arguments.insert_str(
+            0,
+            "-F /dev/null -o IdentityFile=none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ",
+        );
     }
 }
 
