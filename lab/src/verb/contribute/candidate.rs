@@ -68,6 +68,7 @@ impl<'a> CandidateMaker<'a> {
             Err(failure) => failure,
         };
 
+        crate::network::print_advice();
         // A replacement is to blame only if the agent works on the device of the original recordings.
         Err(match AssembledDevice::new(self.material, self.facts, &super::scratch_folder()?, Some(agent)) {
             Ok(_) => assembly::changed_behaviour(&format!("{:#}", failure.error)),

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use fencelab_devices::{DeviceSpec, ReplayFace};
 use fencelab_suites::TRUST_VARIABLE;
+use fencelab_suites::model::stored_call;
 use fencelab_suites::{Action, shell_quote};
 
 use super::agent::RealAgent;
@@ -102,9 +103,10 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
         BTreeSet::from_iter(args.test.variables().into_iter().map(|(name, _)| format!("--env={name}")));
     names.retain(|word| !words.contains(word));
     let shown = Vec::from_iter(words.iter().chain(&names).map(|word| shell_quote(word))).join(" ");
-    eprintln!("\nTo test again, or in CI:  fencelab {shown}");
+    let trust = if needs_trust(agent, folder) { format!("{TRUST_VARIABLE}=1 ") } else { String::new() };
+    eprintln!("\nTo test again, or in CI:  {trust}fencelab {shown}");
     eprintln!(
-        "To share the device:      fencelab contribute {}/*.jsonl --agent {}",
+        "To share the device:      {trust}fencelab contribute {}/*.jsonl --agent {}",
         shell_quote(&as_path(&folder.path)),
         shell_quote(&as_path(&agent.program))
     );
@@ -121,6 +123,14 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
         Err(error) => error,
     };
     VerbError::new(ExitKind::System, format!("cannot start the test: {error}"))
+}
+
+/// Returns whether a later command would restrict the agent, because it cannot know that the stored call is the user's own.
+fn needs_trust(agent: &RealAgent, folder: &DraftFolder) -> bool {
+    let call = DeviceSpec::load(folder.path.as_path()).ok().and_then(|spec| spec.provenance.call.clone());
+    call.is_some_and(|call| {
+        !stored_call::review(&call, &agent.metadata.clone().unwrap_or_default()).is_empty()
+    })
 }
 
 /// Spells a path so that it is not taken for the name of an installed agent or of a device of the corpus.

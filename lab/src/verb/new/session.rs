@@ -177,6 +177,9 @@ fn find_route(
     let mut words = format!(
         "{what}, so nothing was switched:{quotation}\nCheck its options, or name the protocol with --link."
     );
+    if !has_answer && recorder.agent.port.is_none() {
+        words += " If the device has a port of its own, such as 502 for Modbus, write --device as HOST:PORT.";
+    }
     if !has_answer && routes.iter().all(|route| route.link == LinkName::Raw) {
         words += " fencelab records UDP only for IPMI and SNMP. If the agent runs a client for another UDP protocol, record \
                   that program with `--link command --device PROGRAM`.";

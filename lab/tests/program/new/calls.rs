@@ -19,6 +19,17 @@ fn demanding(parameters: &str, test: &str) -> Site {
 }
 
 #[test]
+fn the_printed_commands_vouch_for_a_call_that_is_not_plain() {
+    for (more, start) in
+        [("", "in CI:  fencelab test"), ("--nodes=web,db", "in CI:  FENCELAB_TRUST_CALLS=1 fencelab test")]
+    {
+        let site = demanding("nodes", "-n x");
+
+        site.run_agent(AGREED, &format!("{USUAL} {more}")).assert_success().assert_prints(start);
+    }
+}
+
+#[test]
 fn an_agent_that_takes_its_options_only_as_arguments_gets_a_verdict() {
     let site = demanding("", "$# -gt 0");
 
