@@ -32,3 +32,15 @@ fn the_set_shows_that_an_unknown_host_is_not_off() {
     assert_eq!(ran.code, Some(1), "{ran:?}");
     assert!(ran.stdout.contains("--call unknown-host"), "{ran:?}");
 }
+
+#[test]
+fn an_agent_that_insists_on_a_known_host_key_reaches_its_emulated_device() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut test = Command::new(env!("CARGO_BIN_EXE_fencelab"));
+    test.args(["test", "/usr/sbin/fence_apc", "apc/rpdu-cli", "--suite=conformance", "--action=status"]);
+    test.args(["--option=ssh=1", "--option=ssh_options=-o StrictHostKeyChecking=yes"]);
+
+    let ran = run(test.current_dir(&folder).env("XDG_STATE_HOME", folder.path()));
+
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+}

@@ -167,12 +167,17 @@ fn rows_by_plug<'a>(
     let mut rows: BTreeMap<&str, Vec<&str>> = plugs.iter().map(|plug| (*plug, Vec::new())).collect();
     for line in output.lines().map(str::trim_start) {
         // A name may contain what separates the columns, so the longest name that fits is taken.
-        let mut names = field_ends(line, separator).filter_map(|end| line.split_at_checked(end));
-        if let Some((plug, rest)) = names.rfind(|(name, _)| rows.contains_key(name)) {
+        let mut names = field_ends(line, separator).filter_map(|end| line.split_at_checked(end)).rev();
+        if let Some((plug, rest)) = names.find_map(|(name, rest)| Some((find_plug(plugs, name)?, rest))) {
             rows.entry(plug).or_default().push(rest);
         }
     }
     rows
+}
+
+/// Returns the plug that a list means by a name. Pacemaker ignores its case.
+fn find_plug<'a>(plugs: &[&'a str], name: &str) -> Option<&'a str> {
+    plugs.iter().copied().filter(|plug| plug.eq_ignore_ascii_case(name)).min_by_key(|plug| *plug != name)
 }
 
 /// Returns whether Pacemaker ends a word of a list at this character.
@@ -378,5 +383,12 @@ mod tests {
         let demand = ListDemand { separator: Some("|"), ..ListDemand::default() };
         assert_eq!(judge("a||ON\na b, c||OFF\n", 2, &demand), None);
         assert_eq!(judge("a,,ON\na b, c,,OFF\n", 2, &demand), Some(BreachClass::Lie));
+    }
+
+    #[test]
+    fn a_name_counts_in_any_case_unless_another_plug_has_that_spelling() {
+        let rows = rows_by_plug("Server-2,a\nDB,b\ndb,c", &["server-2", "db", "DB"], None);
+
+        assert_eq!([&rows["server-2"], &rows["DB"], &rows["db"]], [&[",a"], &[",b"], &[",c"]]);
     }
 }
