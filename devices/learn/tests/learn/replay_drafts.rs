@@ -363,6 +363,30 @@ fn assert_counter_is_found(change: fn(&mut Vec<TranscriptEvent>)) {
 }
 
 #[test]
+fn an_unknown_state_that_is_a_valid_mask_counts_as_on() {
+    let mut client = Client::new(
+        &[
+            relay_board("status", 0, "51"),
+            relay_board("off", 0, "510050"),
+            relay_board("status", 2, "50"),
+            relay_board("on", 0, "501151"),
+        ],
+        "state-unknown",
+    );
+    // Only a new connection is recorded.
+    client.device.handle(client.now, 0, PEER, &[]);
+    client.device.record();
+    client.device.connect(client.now, 0, PEER, None);
+
+    assert_eq!(client.send(&frame('5')), frame('3'));
+    client.send(&[]);
+
+    let events = client.device.take_events();
+    let claims = client.device.spec().claims(&events);
+    assert_eq!(Vec::from_iter(claims.iter().map(|claim| claim.power)), [Some(Power::On)]);
+}
+
+#[test]
 fn a_random_id_in_a_line_may_have_any_value() {
     let call = |action, exit, lines: &[(&str, &str)]| {
         let turns = lines.iter().flat_map(|(line, answer)| [format!("{line}\n"), format!("{answer}\n> ")]);

@@ -26,10 +26,7 @@ impl Playback {
                 if played.false_state.is_none() {
                     played.interruption = Some(Interruption::Error(NO_STATE.to_owned()));
                 }
-                let is_off =
-                    plant.plugs().get(self.plug_of(index, plant)).is_some_and(|it| it.power() == Power::Off);
-                (is_off && played.false_state.is_some_and(|state| timeline.may_show_on(state)))
-                    .then_some(Power::On)
+                played.false_state.filter(|state| timeline.may_show_on(*state)).map(|_| Power::On)
             }
             FalseReport::Absent | FalseReport::State(..) | FalseReport::Number(_) | FalseReport::Empty => {
                 return;
@@ -66,8 +63,12 @@ impl Timeline {
         third_state::may_show_on(&self.answer_bytes(on), &self.answer_bytes(off), &third)
     }
 
+    /// A binary answer is kept as a text such as `0x01 0xff`.
     fn answer_bytes(&self, index: usize) -> Vec<u8> {
-        self.requests[index].answer.clone().unwrap_or_default().into_bytes()
+        let text = self.requests[index].answer.as_deref().unwrap_or_default();
+        let frame: Option<Vec<u8>> =
+            text.split(' ').map(|word| u8::from_str_radix(word.strip_prefix("0x")?, 16).ok()).collect();
+        frame.unwrap_or_else(|| text.as_bytes().to_vec())
     }
 
     /// Returns the requests that equal one, and were answered at a power. Those for which the marks vouch come first.
