@@ -218,7 +218,7 @@ fn runs<'a>(read: &'a ConsoleEvidence, steps: &'a ClassifiedSteps<'a>) -> Vec<Ma
         let is_key = typed.step.typed.trim().is_empty() || typed.step.typed.starts_with(char::is_control);
         // A client may type while the device is in the middle of a line. The start of that line then looks
         // like a prompt, and the answer begins with its rest. `is_early` finds this by the whole line in
-        // another answer.
+        // another answer. An echo at the start of the answer shows that the prompt was real.
         let prompt = steps.prompts.get(typed.at).map_or("", |prompt| prompt.text.as_str());
         let rest = typed.step.output.lines().next().unwrap_or_default();
         let has_power_word =
@@ -233,7 +233,8 @@ fn runs<'a>(read: &'a ConsoleEvidence, steps: &'a ClassifiedSteps<'a>) -> Vec<Ma
             moves_on: typed.next != Some(typed.at),
             confirms: wording::confirms(&typed.step.typed),
             is_last: steps.typed.get(id + 1).is_none_or(|next| next.first),
-            is_early: !prompt.is_empty()
+            is_early: !typed.step.has_echo
+                && !prompt.is_empty()
                 && !rest.is_empty()
                 && lines.contains(format!("{prompt}{rest}").as_str()),
             can_show_absence: false,

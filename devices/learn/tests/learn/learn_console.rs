@@ -76,6 +76,22 @@ fn a_logout_is_no_order_and_an_on_within_a_reboot_is_one() {
 }
 
 #[test]
+fn a_message_after_a_prompt_does_not_make_other_lines_early() {
+    let switch = |order: &str, before: &str, after: &str, more: &str| {
+        let state = |shown: &str| ["state\n".to_owned(), format!("state\nPower: {shown}\ncard> ")];
+        let command = [format!("{order}\n"), format!("{order}\nstatus=0\ncard> {more}")];
+        [&["card> ".to_owned()][..], &state(before), &command, &state(after)].concat()
+    };
+
+    let learned = learned(&[
+        recording("off", None, Some(0), &switch("down", "On", "Off", "")),
+        recording("on", None, Some(0), &switch("up", "Off", "On", "status=0\ncard> ")),
+    ]);
+
+    assert_eq!(orders(&learned), ["down: off", "up: on"], "{}", learned.toml);
+}
+
+#[test]
 fn a_state_in_braces_is_no_template_syntax() {
     let mut recordings = [
         card("status", None, &["On"]),
