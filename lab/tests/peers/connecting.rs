@@ -4,6 +4,9 @@ use std::process::Command;
 
 use fencelab_peers::{ProgramOutput, run};
 
+use crate::fixture::Fixture;
+use crate::process::ServingProgram;
+
 const AGENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../suites/agents/tests/liars/fence_credulous");
 
 /// Tests `status` of an agent that takes one kind of error for "off".
@@ -34,13 +37,19 @@ fn the_set_shows_that_an_unknown_host_is_not_off() {
 }
 
 #[test]
-fn an_agent_that_insists_on_a_known_host_key_reaches_its_emulated_device() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut test = Command::new(env!("CARGO_BIN_EXE_fencelab"));
-    test.args(["test", "/usr/sbin/fence_apc", "apc/rpdu-cli", "--suite=conformance", "--action=status"]);
-    test.args(["--option=ssh=1", "--option=ssh_options=-o StrictHostKeyChecking=yes"]);
+fn an_agent_that_insists_on_a_known_host_key_is_recorded_and_tested() {
+    let fixture = Fixture::new();
+    let mut pdu = ServingProgram::start(&mut fixture.command("emulate apc/rpdu-cli --port 0"));
+    assert_eq!(pdu.ready()["face"], "telnet");
+    let port = pdu.ready()["port"].clone();
+    let known = fixture.path_text("known");
+    let options = format!(
+        "ip=127.0.0.1\nipport={port}\nssh=1\nusername=lab\npassword=fencelab\npower_wait=0\n\
+         ssh_options=-o StrictHostKeyChecking=yes -o UserKnownHostsFile={known}\n"
+    );
+    fixture.write("options", options);
+    let new = format!(r#""$0" new --device 127.0.0.1:{port} --plug 3 --yes --settle 5s --suite regression"#);
+    let line = format!("ssh-keyscan -p {port} 127.0.0.1 >known && {new} -- /usr/sbin/fence_apc <options");
 
-    let ran = run(test.current_dir(&folder).env("XDG_STATE_HOME", folder.path()));
-
-    assert_eq!(ran.code, Some(0), "{ran:?}");
+    fixture.run_command(&mut fixture.shell(&line)).assert_success();
 }

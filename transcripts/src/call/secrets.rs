@@ -153,7 +153,8 @@ fn is_address(option: &CallOption) -> bool {
 /// Returns whether a value could be a secret, for all that the recording shows.
 fn is_unexplained(option: &CallOption, dialogue: &str) -> bool {
     let value = &option.value;
-    let is_flag = option.form == OptionForm::Bare && value.starts_with('-');
+    // The value of `ssh_options` consists of flags, too.
+    let is_flag = value.starts_with('-') && (option.form == OptionForm::Bare || option.is_named("options"));
     option.is_fixed()
         && !is_flag
         && !is_address(option)

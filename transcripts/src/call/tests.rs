@@ -47,6 +47,13 @@ fn secrets_are_found_by_value_by_name_and_by_their_look() {
 }
 
 #[test]
+fn the_options_for_ssh_are_no_token() {
+    let mut call = parse("x {host} --ssh-options=-oStrictHostKeyChecking=yes");
+    assert!(call.hide_secrets(&[], ""));
+    assert_eq!(shown(&call), "x {host} --ssh-options=-oStrictHostKeyChecking=yes");
+}
+
+#[test]
 fn a_call_whose_password_cannot_be_found_is_not_safe() {
     assert!(!parse("x {host} walnut").hide_secrets(&[], "Password: ********"));
 }

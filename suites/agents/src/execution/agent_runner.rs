@@ -298,7 +298,8 @@ impl AgentRunner {
             stand_ins.set_options(&subject.metadata, &mut case.to_mut().options);
         }
         // A real device may be reachable only with the user's settings.
-        if job.device.is_some() && !subject.agent.is_builtin() {
+        let ignores_settings = job.device.is_some() && !subject.agent.is_builtin();
+        if ignores_settings {
             connection::ignore_ssh_settings(&mut case.to_mut().options);
             self.replace_home(job, &mut env);
         }
@@ -309,6 +310,9 @@ impl AgentRunner {
         let script = crate::model::shell::shell_quote(&self.script.display().to_string());
         let mut call =
             AgentInput::new(&case, &subject.metadata, &*protocol, &job.place, &job.account, &script);
+        if ignores_settings {
+            connection::ignore_recorded_ssh_settings(&mut call);
+        }
         let secret = job.account.for_login(case.login).password;
         let mut hidden = vec![secret.as_str(), &script];
         let form = case.details.value_form();

@@ -12,6 +12,7 @@ use std::time::SystemTime;
 use fencelab_serve::{ClientKey, EndpointSecurity, KeyLogin, ServerCertificate};
 use tempfile::NamedTempFile;
 
+use crate::execution::arguments::AgentInput;
 use crate::model::account::Account;
 use crate::model::call_detail::{AddressForm, CertificateKind, KeyKind};
 use crate::model::case::Case;
@@ -59,16 +60,32 @@ pub(crate) fn write_files(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Makes ssh ignore the user's and the machine's settings and keys, and accept the host key of the emulated device.
+/// These make ssh ignore the user's and the machine's settings and keys, and accept the host key of the emulated device.
 ///
-/// These arguments are no part of a case, whose options stored reports and journals refer to. A later `-F` overrides ours.
+/// They are no part of a case, whose options stored reports and journals refer to. A later `-F` overrides ours.
+const SSH_ISOLATION: &str =
+    "-F /dev/null -o IdentityFile=none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ";
+
+/// Puts [`SSH_ISOLATION`] before the arguments for ssh in these options.
 pub(crate) fn ignore_ssh_settings(options: &mut BTreeMap<String, String>) {
     if let Some(arguments) = options.get_mut("ssh_options").filter(|arguments| !arguments.is_empty()) {
-        arguments.insert_str(
-            0,
-            "-F /dev/null -o IdentityFile=none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ",
-        );
+        arguments.insert_str(0, SSH_ISOLATION);
     }
+}
+
+/// Does the same for those of a recorded call, which reach the agent's input without being options of the case.
+pub(crate) fn ignore_recorded_ssh_settings(input: &mut AgentInput) {
+    let isolate = |word: &str| {
+        let value = ["ssh_options=", "--ssh-options="].iter().find_map(|name| word.strip_prefix(name));
+        match value.map(|value| value.trim_start_matches('"')) {
+            Some(value) if value.starts_with('-') && !value.contains(SSH_ISOLATION) => {
+                word.replacen(value, &format!("{SSH_ISOLATION}{value}"), 1)
+            }
+            _ => word.to_owned(),
+        }
+    };
+    input.args = input.args.iter().map(|word| isolate(word)).collect();
+    input.stdin = input.stdin.split_inclusive('\n').map(isolate).collect();
 }
 
 /// Changes the options of a call as the details of its case demand.
