@@ -17,7 +17,7 @@ pub mod report;
 mod runner;
 mod search;
 
-pub use execution::admission::{TRUST_VARIABLE, advice as restriction_advice};
+pub use execution::admission::{TRUST_VARIABLE, advice as restriction_advice, trust_stored_calls};
 pub use execution::agent_runner::{AgentJob, AgentRunner};
 pub use execution::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use execution::stop::StopHandle;

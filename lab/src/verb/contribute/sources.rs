@@ -127,7 +127,7 @@ pub(super) fn rename(sources: &mut [SourceRecording], taken: &[String]) {
         let mut candidates = numbers.by_ref().map(|number: usize| format!("{number:0width$}-{ending}"));
         let new = candidates.find(|candidate| !taken.contains(candidate)).unwrap_or_default();
         let new = if is_new_service { DeviceDraft::CRAWL_FILE.to_owned() } else { new };
-        print_notice(format!("{name} was renamed to {new}"));
+        print_notice(format!("the copy of {name} is called {new}"));
         *name = new;
     }
 }

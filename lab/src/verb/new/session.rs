@@ -48,6 +48,8 @@ pub(super) fn record(
     questions: &mut Questions,
 ) -> Result<(), VerbError> {
     folder.reserve()?;
+    // The replays of this session repeat the call that the user has just given.
+    fencelab_suites::trust_stored_calls();
     let needs_sandbox = |route: &Route| !route.call.holds("{port}") && !route.call.holds("{path}");
     if recorder.args.test.network.host_network
         && recorder.args.link != Some(LinkName::Command)

@@ -23,7 +23,9 @@ fn the_printed_commands_vouch_for_a_call_that_is_not_plain() {
     for (more, start) in
         [("", "in CI:  fencelab test"), ("--nodes=web,db", "in CI:  FENCELAB_TRUST_CALLS=1 fencelab test")]
     {
-        let site = demanding("nodes", "-n x");
+        // A restricted agent cannot read this file.
+        let site = demanding("nodes", r#"$action == metadata || -n $(cat "${0%/*}/.private")"#);
+        site.fixture.write(".private", "x");
 
         site.run_agent(AGREED, &format!("{USUAL} {more}")).assert_success().assert_prints(start);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use fencelab_devices::DeviceSpec;
 use fencelab_exec::agent_sandbox::{self, StoredParts};
@@ -15,6 +16,14 @@ use crate::model::stored_call::{self, StoredValue};
 
 /// If this variable is `1`, the user vouches for all stored calls. `new` sets it for the call that it was just given.
 pub const TRUST_VARIABLE: &str = "FENCELAB_TRUST_CALLS";
+
+/// Whether this process has made all stored calls itself.
+static ARE_OWN_CALLS: AtomicBool = AtomicBool::new(false);
+
+/// Has the effect of [`TRUST_VARIABLE`] on this process.
+pub fn trust_stored_calls() {
+    ARE_OWN_CALLS.store(true, Ordering::Relaxed);
+}
 
 /// The advice for the first agent that was restricted.
 static ADVICE: OnceLock<String> = OnceLock::new();
@@ -73,7 +82,8 @@ impl Admission<'_> {
         environment: &mut AgentVariables,
     ) -> Result<(), String> {
         values.retain(|value| !self.is_given(value, environment));
-        if values.is_empty() || std::env::var_os(TRUST_VARIABLE).is_some_and(|value| value == "1") {
+        let is_trusted = std::env::var_os(TRUST_VARIABLE).is_some_and(|value| value == "1");
+        if values.is_empty() || is_trusted || ARE_OWN_CALLS.load(Ordering::Relaxed) {
             return Ok(());
         }
         if let Some(value) = values.iter().find(|value| self.is_refused(value)) {

@@ -28,7 +28,7 @@ impl Suspect {
     fn accuse(&self, plug: &str, why: &str) -> VerbError {
         let words = format!(
             "ANOTHER PLUG MAY HAVE CHANGED STATE (right-plug): a power command for plug {plug} also names plug {}:{}\n\
-             {why} Check that plug, and restore it yourself. Then fix the agent.",
+             {why} Check every plug that this command names, and restore it yourself. Then fix the agent.",
             self.name.as_ref().unwrap_or(&self.peer.word),
             self.request.quote()
         );
