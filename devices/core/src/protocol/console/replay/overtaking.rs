@@ -65,7 +65,8 @@ pub(super) fn untangle(sessions: &mut [ConsoleRecording]) {
 
 /// Gives what precedes the echo of a line to the line before it, if that line was echoed too.
 ///
-/// Only an echo after a prompt counts, because some terminals echo all lines before the first one is answered.
+/// Only an echo after a prompt counts. Some terminals echo all lines before the first one is answered, and a banner of
+/// asterisks looks like the echo of a masked password.
 fn split_at_echoes(session: &mut ConsoleRecording) {
     for [(earlier_end, earlier), (end, line)] in lines(session).array_windows().rev() {
         let first = session.outputs.partition_point(|output| output.after <= *earlier_end);
@@ -82,10 +83,16 @@ fn split_at_echoes(session: &mut ConsoleRecording) {
             continue;
         };
         let mut echoes = find_echoes(&output[from..], line).map(|at| from + at);
-        if let Some(length) = echoes.find(|length| !matches!(output[..*length], [.., b'\r' | b'\n'])) {
+        if let Some(length) =
+            echoes.find(|length| *length == 0 || ends_with_prompt(&answer[..known + length]))
+        {
             move_output(&mut session.outputs, first, length, *earlier_end);
         }
     }
+}
+
+fn ends_with_prompt(output: &[u8]) -> bool {
+    matches!(output.iter().rfind(|byte| **byte != b' '), Some(b'>' | b'#' | b'$'))
 }
 
 /// Returns each line with the number of keystrokes up to its end.
