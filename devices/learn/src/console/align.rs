@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_devices::protocol::console::echo::begins_with_echo;
+use fencelab_devices::protocol::console::echo::{begins_with_echo, ends_with_prompt_sign};
 
 use crate::console::read::{DialogueStep, ParsedSession, split};
 
@@ -196,9 +196,7 @@ impl SessionOutput {
     /// Finds the first echo of a line from here on that follows the usual last character of a prompt.
     fn echo_after_sign(&self, from: usize, step: &DialogueStep) -> Option<usize> {
         let mut places = self.text[from..].char_indices().map(|(at, _)| from + at);
-        places.find(|at| {
-            self.is_echo(*at, step) && self.text[..*at].trim_end_matches(' ').ends_with(['>', '#', '$'])
-        })
+        places.find(|at| self.is_echo(*at, step) && ends_with_prompt_sign(&self.text.as_bytes()[..*at]))
     }
 
     /// Returns where the device began to answer each input. No start is before its cut, or before the previous start.

@@ -18,6 +18,12 @@ pub fn begins_with_echo(mut output: &[u8], mut line: &[u8]) -> bool {
     matches!(output, [b'\r' | b'\n', ..] | [b' ', b'\r', ..])
 }
 
+/// Returns whether an output ends with the usual last character of a prompt, so that an echo may follow.
+#[must_use]
+pub fn ends_with_prompt_sign(output: &[u8]) -> bool {
+    matches!(output.iter().rfind(|byte| **byte != b' '), Some(b'>' | b'#' | b'$'))
+}
+
 /// Returns each place at which an output has the echo of a line.
 pub(super) fn find_echoes(output: &[u8], line: &str) -> impl Iterator<Item = usize> {
     (0..output.len())

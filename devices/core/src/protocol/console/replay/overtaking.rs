@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::script::{ConsoleRecording, RecordedOutput, ReplayKey};
-use crate::protocol::console::echo::find_echoes;
+use crate::protocol::console::echo::{ends_with_prompt_sign, find_echoes};
 use crate::wording;
 
 /// The form of an answer, which stays when its values change.
@@ -84,15 +84,11 @@ fn split_at_echoes(session: &mut ConsoleRecording) {
         };
         let mut echoes = find_echoes(&output[from..], line).map(|at| from + at);
         if let Some(length) =
-            echoes.find(|length| *length == 0 || ends_with_prompt(&answer[..known + length]))
+            echoes.find(|length| *length == 0 || ends_with_prompt_sign(&answer[..known + length]))
         {
             move_output(&mut session.outputs, first, length, *earlier_end);
         }
     }
-}
-
-fn ends_with_prompt(output: &[u8]) -> bool {
-    matches!(output.iter().rfind(|byte| **byte != b' '), Some(b'>' | b'#' | b'$'))
 }
 
 /// Returns each line with the number of keystrokes up to its end.
