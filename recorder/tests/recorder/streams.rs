@@ -12,6 +12,7 @@ use fencelab_recorder::proxy::{DeviceAddress, ProxyLimits, RecordingSummary};
 use fencelab_recorder::{DeviceLink, RecordingProxy};
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+use fencelab_wire::tls;
 use rustix::net::sockopt::set_socket_oobinline;
 use rustix::net::{SendFlags, send};
 
@@ -400,7 +401,12 @@ fn a_web_server_gets_its_own_name_in_tls() {
         assert!(hello.windows(11).any(|name| name == b"bmc.example"));
     });
     let (_, _, proxy) = start_named(&web::HTTPS, address);
-    let _client = connect(&proxy);
+    let mut client = connect(&proxy);
+    let mut session = tls::connect(tls::unverified_client().unwrap(), anywhere().ip().into()).unwrap();
+
+    // The recorder waits for this, because it offers the device only what the client accepts.
+    client.write_all(&session.output()).unwrap();
+
     serving.join().unwrap();
 }
 
