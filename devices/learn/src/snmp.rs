@@ -126,7 +126,11 @@ fn find(read: &SnmpEvidence, options: &LearnOptions) -> Result<SnmpModel, LearnE
     note_access_and_refusals(read, &mut notes);
     let name = PlugName::parse(plugs.first().map_or("", |plug| plug.name.as_str()));
     let labels = plugs::labels(read, &naming, &plugs);
-    Ok(SnmpModel { name, labels, plugs, status: status_objects, control, off, on, neither, notes })
+    let found = SnmpModel { name, labels, plugs, status: status_objects, control, off, on, neither, notes };
+    match write::find_obstacle(read, &found) {
+        Some(why) => Err(LearnError::NoStatus { plug: shown.into_keys().next().unwrap_or_default(), why }),
+        None => Ok(found),
+    }
 }
 
 /// Builds the model of a device whose states were never read, if its MIB is known.

@@ -35,6 +35,19 @@ pub(crate) fn write<'a>(
     Description { transcripts, device, plant: writer.plant(), face: ("snmp", face) }
 }
 
+/// Returns why a model cannot be written as a device.
+pub(crate) fn find_obstacle(read: &SnmpEvidence, found: &SnmpModel) -> Option<String> {
+    if found.plugs.is_empty() {
+        return Some("the plug's name does not fit the object that changes".to_owned());
+    }
+    let writer = SnmpWriter { read, found };
+    let states = found.status.iter().flat_map(|it| [(&it.location, &it.on), (&it.location, &it.off)]);
+    let orders = found.control.orders.values().flatten().map(|(code, _)| (&found.control.location, code));
+    let (location, code) =
+        states.chain(orders).find(|(location, code)| !fits(writer.kind(location), code))?;
+    Some(format!("{} has values of several types, such as {code:?}", location.template.describe()))
+}
+
 /// The writer of an SNMP device's draft.
 struct SnmpWriter<'a> {
     read: &'a SnmpEvidence,
