@@ -8,7 +8,7 @@ use super::shell;
 use crate::fixture::{Fixture, Run};
 use crate::process::ServingProgram;
 
-/// Notes each request in the file `requests`. Its argument is a list of ciphers for TLS 1.2, or `plain`.
+/// Notes each request in the file `requests`. Its argument is `plain`, a version of TLS, or a list of ciphers for TLS 1.2.
 const SERVER: &str = r#"
 import http.server, json, ssl, sys
 class Box(http.server.BaseHTTPRequestHandler):
@@ -22,8 +22,9 @@ class Box(http.server.BaseHTTPRequestHandler):
 server = http.server.HTTPServer(("127.0.0.1", 0), Box)
 if sys.argv[1] != "plain":
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.maximum_version = ssl.TLSVersion.TLSv1_2
-    context.set_ciphers(sys.argv[1] + ":@SECLEVEL=0")
+    version, ciphers = (sys.argv[1], "ECDHE") if sys.argv[1].startswith("TLS") else ("TLSv1_2", sys.argv[1])
+    context.minimum_version = context.maximum_version = ssl.TLSVersion[version]
+    context.set_ciphers(ciphers + ":@SECLEVEL=0")
     context.load_cert_chain("device.pem", "device.key")
     server.socket = context.wrap_socket(server.socket, server_side=True)
 print(json.dumps({"port": server.server_port}), flush=True)
@@ -161,6 +162,14 @@ fn the_recorder_uses_no_version_or_cipher_that_its_client_refuses() {
         (cbc, "-k", true),
         (cbc, "-k --ciphers ECDHE-RSA-AES128-GCM-SHA256", false),
         (cbc, "-k --tlsv1.3", false),
+        ("ECDHE-RSA-AES256-GCM-SHA384", "-k --ciphers ECDHE+AES128", false),
+        ("TLSv1_2", "-k --tlsv1.3", false),
+        ("TLSv1_3", "-k --tlsv1.3", true),
+        ("TLSv1_3", "-k --tls-max 1.2", false),
+        // This version signs its handshake with SHA-1.
+        ("TLSv1", "--cacert device.pem", false),
+        ("TLSv1", "--cacert device.pem --tlsv1.2 --tls-max 1.2", false),
+        ("TLSv1", "--cacert device.pem --ciphers DEFAULT:@SECLEVEL=0", true),
         // With this cipher, the device shows no certificate at all.
         ("AECDH-AES128-SHA", "--cacert device.pem --ciphers ALL:@SECLEVEL=0", false),
     ] {
@@ -336,6 +345,30 @@ fn each_client_judges_the_flaws_of_a_trusted_certificate_by_its_own_rules() {
                 assert_eq!(was_reached, is_reached, "{certificate}, {ciphers}, {rule}: {}", run.text());
             }
         }
+    }
+}
+
+#[test]
+fn an_address_in_the_common_name_counts_only_for_a_client_that_accepts_it() {
+    let fixture = Fixture::new();
+    let request =
+        "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=127.0.0.1 -keyout device.key -out device.pem";
+    shell(&fixture, request).assert_success();
+    let (_server, address) = serve(&fixture, "TLSv1_3");
+    let python = "import sys, ssl, urllib.request as u; \
+                  u.urlopen(sys.argv[2], context=ssl.create_default_context(cafile=sys.argv[1]))";
+
+    for (client, is_reached) in
+        [(format!("python3 -c '{python}'"), false), ("curl -sf --cacert".to_owned(), true)]
+    {
+        let run = record(
+            &fixture,
+            "https",
+            &address,
+            &format!("{client} device.pem https://{{host}}:{{port}}/off"),
+        );
+
+        assert_eq!(fixture.path("requests").exists(), is_reached, "{client}: {}", run.text());
     }
 }
 

@@ -15,6 +15,8 @@ use fencelab_transcript::setup::SetupTimes;
 use fencelab_wire::tls::{
     self, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate, TlsSession,
 };
+use rustls::ClientConfig;
+use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -39,6 +41,8 @@ const REFUSAL_TIME: Duration = Duration::from_millis(500);
 
 const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; with `fencelab new`, give the certificate and its key in \
      the agent's options; otherwise, add certificate=FILE and identity=FILE to the --credentials file";
+
+const NO_HANDSHAKE: &str = "the client has not begun a TLS handshake; give it an address with https://, or record with `--link http`";
 
 const NEEDS_OPENSSL: &str = "the recorder needs OpenSSL to check the device's certificate";
 
@@ -75,7 +79,9 @@ pub(super) async fn relay(
     let mut details = Map::new();
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
 
-    device.standing.names.take_if(|_| !trust.uses_device_address);
+    if !trust.uses_device_address {
+        device.standing.move_to(route.local_address());
+    }
     let hint = describe_certificate(&device.standing);
     let mut client = match accept(client, &route.names(), &device.standing, device.is_old).await {
         Ok(client) => client,
@@ -101,7 +107,7 @@ pub(super) async fn relay(
 fn describe_certificate(device: &DeviceStanding) -> &'static str {
     match device.kind() {
         ServerCertificate::Valid if device.weak_bits.is_some() => {
-            "the device's certificate has a short key or a weak signature, so the recorder's has one too"
+            "the device's certificate or handshake has a short key or a weak signature, so the recorder's certificate has one too"
         }
         ServerCertificate::Valid => {
             "the device's certificate is valid by one of your lists of authorities, but the client may use another, or \
@@ -139,19 +145,24 @@ async fn connect(
     certificate: Option<ClientCertificate>,
     authorities: &[TrustSource],
 ) -> Result<TlsDevice, String> {
+    let offered =
+        timeout(HANDSHAKE_TIMEOUT, ClientOffer::peek(client)).await.ok().flatten().ok_or(NO_HANDSHAKE)?;
+    let fallback = OpensslFallback { address, offered: &offered, authorities };
+    let Ok(builder) =
+        ClientConfig::builder_with_provider(offered.provider()).with_safe_default_protocol_versions()
+    else {
+        return fallback.connect("the client offers only old versions or ciphers of TLS", true).await;
+    };
+
     let name = address.name.clone().and_then(|name| name.try_into().ok());
     let server = name.unwrap_or_else(|| address.socket.ip().into());
-    let mut config = tls::unverified_client().map_err(|error| format!("TLS cannot be set up: {error}"))?;
     let observer = ChainObserver::new();
-    config.dangerous().set_certificate_verifier(Arc::clone(&observer) as _);
+    let mut config = builder
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::clone(&observer) as _)
+        .with_no_client_auth();
     let has_certificate = certificate.is_some();
     let offer = CertificateOffer::add_to(&mut config, certificate);
-
-    let host = address.name.clone().unwrap_or_else(|| address.socket.ip().to_string());
-    let judge = |chain: &[_]| {
-        DeviceStanding::of(chain, &host, authorities)
-            .map_err(|error| format!("{NEEDS_OPENSSL}, but {}", OpensslError::from(error)))
-    };
 
     let modern = async {
         let mut side = TlsSide::handshake(device, tls::connect(config, server)?).await?;
@@ -160,40 +171,62 @@ async fn connect(
         }
         Ok::<_, io::Error>(side)
     };
-    let (why, is_old) = match modern.await {
+    match modern.await {
         Ok(side) => {
             let shown = observer.shown();
-            let standing = judge(&shown.certificates)?;
-            if shown.has_proved_key || standing.signers.is_empty() || offer.was_asked() {
-                let standing = if shown.has_proved_key { standing } else { DeviceStanding::default() };
-                return Ok(TlsDevice { side: DeviceSide::Rustls(side), standing, is_old: false });
+            let standing = judge(&shown.certificates, address, authorities)?;
+            if !shown.has_proved_key && !standing.signers.is_empty() && !offer.was_asked() {
+                // Many devices serve one connection at a time.
+                drop(side);
+                return fallback.connect(NEEDS_OPENSSL, false).await;
             }
-            (NEEDS_OPENSSL.to_owned(), false)
+            let standing = if shown.has_proved_key { standing } else { DeviceStanding::default() };
+            Ok(TlsDevice { side: DeviceSide::Rustls(side), standing, is_old: false })
         }
         Err(error) if offer.was_asked() && has_certificate => {
-            return Err(format!("the device refuses the client's certificate: {error}"));
+            Err(format!("the device refuses the client's certificate: {error}"))
         }
-        Err(_) if offer.was_asked() => return Err(ASKS_FOR_CERTIFICATE.to_owned()),
-        Err(error) => (
-            format!(
+        Err(_) if offer.was_asked() => Err(ASKS_FOR_CERTIFICATE.to_owned()),
+        Err(error) => {
+            let why = format!(
                 "the TLS handshake with the device failed ({error}), and the older versions and ciphers that the client offers were tried too"
-            ),
-            true,
-        ),
-    };
-
-    let trusted = Vec::from_iter(authorities.iter().flat_map(|source| read_authorities(&source.file)));
-    let old = async {
-        let limit = if is_old { ClientOffer::peek(client).await } else { None };
-        OpensslSide::connect(address, limit, &trusted).await
-    };
-    match timeout(HANDSHAKE_TIMEOUT, old).await {
-        Ok(Ok((side, chain))) => {
-            Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), standing: judge(&chain)?, is_old })
+            );
+            fallback.connect(&why, true).await
         }
-        Ok(Err(error)) => Err(format!("{why}, but {error}")),
-        Err(_) => Err(format!("{why}, but the device did not answer")),
     }
+}
+
+/// The way to a device that rustls cannot reach or verify.
+struct OpensslFallback<'a> {
+    address: &'a DeviceAddress,
+    offered: &'a ClientOffer,
+    authorities: &'a [TrustSource],
+}
+
+impl OpensslFallback<'_> {
+    /// `why` says why OpenSSL is needed.
+    async fn connect(&self, why: &str, is_old: bool) -> Result<TlsDevice, String> {
+        let trusted =
+            Vec::from_iter(self.authorities.iter().flat_map(|source| read_authorities(&source.file)));
+        let (side, shown) =
+            timeout(HANDSHAKE_TIMEOUT, OpensslSide::connect(self.address, self.offered, &trusted))
+                .await
+                .map_err(|_| format!("{why}, but the device did not answer"))?
+                .map_err(|error| format!("{why}, but {error}"))?;
+        let mut standing = judge(&shown.chain, self.address, self.authorities)?;
+        standing.weak_bits = standing.weak_bits.into_iter().chain(shown.weak_bits).min();
+        Ok(TlsDevice { side: DeviceSide::Openssl(Box::new(side)), standing, is_old })
+    }
+}
+
+fn judge(
+    chain: &[CertificateDer<'_>],
+    address: &DeviceAddress,
+    authorities: &[TrustSource],
+) -> Result<DeviceStanding, String> {
+    let host = address.name.clone().unwrap_or_else(|| address.socket.ip().to_string());
+    DeviceStanding::of(chain, &host, authorities)
+        .map_err(|error| format!("{NEEDS_OPENSSL}, but {}", OpensslError::from(error)))
 }
 
 /// The socket and the TLS session of one side.

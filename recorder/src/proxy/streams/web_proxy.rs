@@ -64,6 +64,11 @@ impl<'a> WebRoute<'a> {
         Some(Self { is_proxied: route.is_device(&target), ..route })
     }
 
+    /// Returns the address at which the client has reached the recorder.
+    pub(super) fn local_address(&self) -> IpAddr {
+        self.local.ip()
+    }
+
     /// Returns the names and addresses for the recorder's certificate.
     pub(super) fn names(&self) -> Vec<String> {
         let addresses = self.device_addresses().chain([self.local.ip()]).map(|address| address.to_string());

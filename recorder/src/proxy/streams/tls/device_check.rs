@@ -37,7 +37,7 @@ pub(super) struct DeviceStanding {
     pub(super) is_named: bool,
     /// The names that the recorder's certificate copies. Without them, it is for the recorder's addresses.
     pub(super) names: Option<CertifiedNames>,
-    /// The size of an RSA key that is as weak as the weakest part of the chain, if some clients refuse that part.
+    /// The size of an RSA key that is as weak as the weakest part of the chain or the handshake, if some clients refuse that part.
     pub(super) weak_bits: Option<u32>,
     /// Whether the chain breaks a formal rule of RFC 5280.
     pub(super) is_sloppy: bool,
@@ -107,6 +107,16 @@ impl DeviceStanding {
             self.weak_bits = Some(bits.min(self.weak_bits.unwrap_or(bits)));
         }
         Ok(())
+    }
+
+    /// Drops the device's names, for a client that connects to the recorder's own address. Only some clients accept an
+    /// address in the common name, so the recorder's address goes there if the device's is there.
+    pub(super) fn move_to(&mut self, recorder: IpAddr) {
+        let is_address = |name: &String| name.parse::<IpAddr>().is_ok();
+        let names = self.names.take().filter(|it| self.is_named && it.alternative.is_none());
+        if names.and_then(|it| it.common).as_ref().is_some_and(is_address) {
+            self.names = Some(CertifiedNames { common: Some(recorder.to_string()), alternative: None });
+        }
     }
 
     pub(super) fn kind(&self) -> ServerCertificate {

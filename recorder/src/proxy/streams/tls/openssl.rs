@@ -37,6 +37,14 @@ pub(super) enum OpensslError {
     Handshake(String),
 }
 
+/// What a trusted device has shown in its handshake.
+#[derive(Default)]
+pub(super) struct TrustedHandshake {
+    pub(super) chain: CertificateChain,
+    /// The size of an RSA key that is as weak as the handshake, if some clients refuse that handshake.
+    pub(super) weak_bits: Option<u32>,
+}
+
 /// A connection to the device. It ends when it is dropped.
 pub(super) struct OpensslSide {
     child: Child,
@@ -46,27 +54,28 @@ pub(super) struct OpensslSide {
 }
 
 impl OpensslSide {
-    /// Returns a connection. If any of these authorities trusts the device, it also returns the device's chain.
+    /// Returns a connection. If any of these authorities trusts the device, it also returns the device's handshake.
     ///
     /// The program cannot both print a chain and relay bytes. So the chain comes from a connection of its own, and counts
     /// only if the relayed connection has the same certificate.
     pub(super) async fn connect(
         address: &DeviceAddress,
-        offer: Option<ClientOffer>,
+        offer: &ClientOffer,
         authorities: &[CertificateDer<'_>],
-    ) -> Result<(Self, CertificateChain), OpensslError> {
+    ) -> Result<(Self, TrustedHandshake), OpensslError> {
         let limits = limits(offer)?;
         let client = || client(address, &limits);
         let (mut side, is_trusted) = Self::handshake(client(), authorities).await?;
         if !is_trusted {
-            return Ok((side, Vec::new()));
+            return Ok((side, TrustedHandshake::default()));
         }
         side.finish().await;
 
         let shown = client().args(["-showcerts", "-no-CAfile"]).stdin(Stdio::null()).output().await?;
         let chain = Vec::from_iter(CertificateDer::pem_slice_iter(&shown.stdout).flatten());
         let (side, is_same) = Self::handshake(client(), chain.get(..1).unwrap_or_default()).await?;
-        Ok((side, if is_same { chain } else { Vec::new() }))
+        let weak_bits = weak_bits(&String::from_utf8_lossy(&shown.stdout), offer.accepts_sha_1);
+        Ok((side, if is_same { TrustedHandshake { chain, weak_bits } } else { TrustedHandshake::default() }))
     }
 
     /// Also returns whether the device's chain leads to one of these certificates.
@@ -113,19 +122,31 @@ pub(super) fn output(mut command: Command) -> io::Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// Returns the options that allow the versions and ciphers of an offer. Without one, they allow all.
-fn limits(offer: Option<ClientOffer>) -> io::Result<String> {
-    let Some(ClientOffer { ciphers, oldest_version }) = offer else {
-        return Ok(format!("-min_protocol TLSv1 -cipher {CIPHERS}"));
-    };
-
+/// Returns the options that allow only what a client has offered.
+fn limits(offer: &ClientOffer) -> io::Result<String> {
     // Each line begins like `0xC0,0x27 - ECDHE-RSA-AES128-SHA256`.
     let known = output(command(&format!("ciphers -V {CIPHERS}")))?;
     let known = String::from_utf8_lossy(&known);
-    let names = ciphers.iter().filter_map(|[high, low]| {
+    let names = offer.ciphers.iter().filter_map(|[high, low]| {
         known.split_once(&format!("0x{high:02X},0x{low:02X} - "))?.1.split(' ').next()
     });
-    Ok(format!("-min_protocol {oldest_version} -cipher {}:@SECLEVEL=0", Vec::from_iter(names).join(":")))
+    let [oldest, newest] = offer.version_names();
+    // The list is only for the older versions, and must have one of their ciphers.
+    let ciphers = if oldest == "TLSv1.3" { "DEFAULT".to_owned() } else { Vec::from_iter(names).join(":") };
+    Ok(format!("-min_protocol {oldest} -max_protocol {newest} -cipher {ciphers}:@SECLEVEL=0"))
+}
+
+/// Returns the size of an RSA key that the same security levels refuse as the handshake in a report of `s_client`. A
+/// client does not announce its level, so it has to judge such a key.
+fn weak_bits(report: &str, accepts_sha_1: bool) -> Option<u32> {
+    let field = |name: &str| report.split_once(name)?.1.split_whitespace().next();
+    let has_sha_1 = field("Peer signing digest:").is_some_and(|digest| digest.ends_with("SHA1"));
+    match field("Temp Key: DH,").and_then(|bits| bits.parse::<u32>().ok()) {
+        _ if has_sha_1 && !accepts_sha_1 => Some(768),
+        Some(..1024) => Some(768),
+        Some(..2048) => Some(1024),
+        _ => None,
+    }
 }
 
 fn client(address: &DeviceAddress, limits: &str) -> tokio::process::Command {
@@ -200,5 +221,26 @@ impl HttpTransport for OpensslSide {
         self.input = None;
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.child.wait()).await;
         false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_weak_handshake_becomes_a_key_that_the_same_clients_refuse() {
+        for (digest, key, accepts_sha_1, bits) in [
+            ("SHA256", "ECDH, prime256v1, 256", false, None),
+            ("SHA256", "DH, 2048", false, None),
+            ("SHA256", "DH, 1024", false, Some(1024)),
+            ("SHA256", "DH, 512", true, Some(768)),
+            ("MD5-SHA1", "DH, 1024", false, Some(768)),
+            ("SHA1", "X25519, 253", true, None),
+        ] {
+            let report = format!("Peer signing digest: {digest}\nServer Temp Key: {key} bits\n");
+
+            assert_eq!(weak_bits(&report, accepts_sha_1), bits, "{report}");
+        }
     }
 }
