@@ -38,7 +38,7 @@ impl NamedFile {
     }
 
     /// A transcript gets no more than this, because the folder differs between machines.
-    fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 }
@@ -61,13 +61,32 @@ pub(crate) fn named_files(command: &RecordedCommand) -> Vec<NamedFile> {
         let code = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
         let imports = code.clone().filter(|line| line.starts_with("import ") || line.starts_with("from "));
         let modules = Vec::from_iter(imports.flat_map(paths_in).map(|name| format!("{name}.py")));
+        let matches =
+            Vec::from_iter(code.clone().flat_map(paths_in).flat_map(|word| expand_pattern(word, path)));
         add_files(
             &mut files,
-            code.flat_map(paths_in).chain(modules.iter().map(String::as_str)),
+            code.flat_map(paths_in).chain(modules.iter().chain(&matches).map(String::as_str)),
             path.parent(),
         );
     }
     files
+}
+
+/// Returns the files that a word of a script such as `conf.d/*.sh` stands for. Without the name of a folder, an asterisk
+/// mostly means something else, as in `Accept: */*`.
+fn expand_pattern(word: &str, script: &Path) -> Vec<String> {
+    let is_pattern = |(folder, name): (&str, &str)| {
+        folder.contains(char::is_alphanumeric) && !folder.contains(['*', '?', '[']) && name.contains('*')
+    };
+    if !word.rsplit_once('/').is_some_and(is_pattern) || word.contains("**") {
+        return Vec::new();
+    }
+    // A variable at the start mostly holds the script's folder.
+    let relative =
+        word.split_once('/').filter(|_| word.starts_with(['$', '/'])).map_or(word, |(_, rest)| rest);
+    let beside = script.with_file_name(relative);
+    let found = [word, &beside.to_string_lossy()].into_iter().flat_map(glob::glob).collect::<Vec<_>>();
+    found.into_iter().flatten().flatten().take(FILES_MAX).map(|path| path.display().to_string()).collect()
 }
 
 /// Adds the files that exist. A script may name one in its own folder, as in `$(dirname "$0")/login`.

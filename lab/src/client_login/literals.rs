@@ -38,7 +38,8 @@ impl CommandLiterals {
             value.len() >= SHORTEST && !command.intent().has_word(value) && !kept.contains(value)
         };
         secrets.retain(is_secret);
-        let given = possible_secrets(&source).into_iter().filter(is_secret).collect();
+        let of_files = files.iter().filter(|file| holds_login(file, &files)).flat_map(last_words);
+        let given = possible_secrets(&source).into_iter().chain(of_files).filter(is_secret).collect();
         let kept = kept.iter().chain(&command.intent().plug).cloned().collect();
         Self { secrets, doubts: DoubtRules { given, source, kept, has_only_given: false } }
     }
@@ -108,7 +109,7 @@ fn assigned_secrets(script: &str) -> Vec<String> {
         // The expression may have assignments of its own.
         start = expression.start();
         let name = &found[1];
-        let is_login = ["cred", "auth", "login"].iter().any(|part| name.to_lowercase().contains(part));
+        let is_login = is_login_name(name);
         // After a plain `=`, only the language says whether a word is code, so that is left to `find_secrets`.
         let is_plain = script[..start].ends_with('=') && !script[..start].ends_with("]=");
         let names = [name, name.trim_end_matches(['s', 'S'])];
@@ -119,6 +120,8 @@ fn assigned_secrets(script: &str) -> Vec<String> {
             if ends_document || word.starts_with(['-', '%', '/']) || word.contains(['$', '[']) {
                 continue;
             }
+            // Perl also quotes with braces, as in `q{walnut}`.
+            let word = word.split(['{', '}']).nth(1).filter(|_| word.starts_with('q')).unwrap_or(word);
             let half =
                 word.split_once(':').map(|(_, half)| half).filter(|it| is_login && !it.starts_with('/'));
             let whole = names.iter().filter(|_| !is_plain).flat_map(|name| given::in_value(name, word));
@@ -129,6 +132,48 @@ fn assigned_secrets(script: &str) -> Vec<String> {
         }
     }
     secrets
+}
+
+fn is_login_name(name: &str) -> bool {
+    ["cred", "auth", "login"].iter().any(|part| name.to_lowercase().contains(part))
+}
+
+fn is_secret_name(name: &str) -> bool {
+    !given::in_value(name, "walnut").is_empty()
+}
+
+/// Returns whether a script takes its login from a file in which no secret is assigned. The name of that file may say
+/// so, or the name that gets its text, as in `read user pass <FILE` and `PW=$(./FILE)`.
+fn holds_login(file: &NamedFile, all: &[NamedFile]) -> bool {
+    static RECEIVER: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#"(\w+)(?:\s*=\s*"?(?:\$\(|`)|\s*<)"#).expect("the pattern is valid"));
+
+    let name = file.name();
+    let lines = all.iter().filter(|other| other.path != file.path).flat_map(|other| other.text.lines());
+    let mut uses = lines.filter_map(|line| line.split_once(&name));
+    let has_secret_receiver = |code| RECEIVER.captures_iter(code).any(|found| is_secret_name(&found[1]));
+    uses.any(|(before, _)| is_login_name(&name) || is_secret_name(&name) || has_secret_receiver(before))
+        && named_secrets(file).is_empty()
+}
+
+/// Returns the last word of the lines that speak of a secret, or else of all lines. In a program, only a single `echo`
+/// counts.
+fn last_words(file: &NamedFile) -> Vec<String> {
+    let mut lines = Vec::from_iter(file.text.lines().map(str::trim).filter(|line| !line.starts_with('#')));
+    if file.text.starts_with("#!") || file.text.contains('(') {
+        lines.retain(|line| line.starts_with("echo ") || line.starts_with("print"));
+        lines.truncate(usize::from(lines.len() == 1));
+    }
+    let speaks_of_secret = |line: &&str| doubts::words(line).any(is_secret_name);
+    if lines.iter().any(speaks_of_secret) {
+        lines.retain(speaks_of_secret);
+    }
+
+    let words = lines
+        .into_iter()
+        .filter(|line| !line.contains(['=', '$']))
+        .filter_map(|line| doubts::words(line).last());
+    words.flat_map(|word| given::in_value("password", word)).map(str::to_owned).collect()
 }
 
 /// Returns the words that look like passwords or tokens, the values of `p`, as in `u=admin&p=walnut`, and
@@ -205,6 +250,10 @@ mod tests {
             ("#!/bin/bash\nread -r PW <<<'walnut'", ""),
             ("#!/bin/bash\nPW=$(base64 -d <<< d2FsbnV0)", ""),
             ("#!/bin/sh\nPW=`printf '%s\\n' walnut`", ""),
+            ("#!/usr/bin/perl\nrequire \"$Bin/other\";", "%cfg=(passwd=>q{walnut});"),
+            ("#!/bin/sh\nread -r user pass < ./other", "root walnut\n"),
+            ("#!/bin/sh\nIFS=: read -r user pw <other", "root:walnut\n"),
+            ("#!/bin/sh\nPASSWORD=$(./other pdu1)", "#!/bin/sh\necho walnut\n"),
         ] {
             assert!(found(script, other, &[]).contains(&"walnut".to_owned()), "{script}");
         }
@@ -219,6 +268,33 @@ mod tests {
         ] {
             assert!(found(script, other, &[]).contains(&"Maple41Tq".to_owned()), "{script}");
         }
+    }
+
+    #[test]
+    fn a_file_of_logins_and_a_folder_of_settings_are_read() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::create_dir(folder.path().join("conf.d")).unwrap();
+        for (name, text) in [
+            ("off", "#!/bin/sh\nfor f in \"$dir\"/conf.d/*.sh; do . $f; done\nlogin -f .cloginrc\n"),
+            ("conf.d/pdu.sh", "PDU_PWD=hazelnut\n"),
+            (".cloginrc", "add method pdu1 {telnet}\nadd password pdu1 {walnut}\n"),
+        ] {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+
+        let command = RecordedCommand::new(&[folder.path().join("off").display().to_string()]);
+        let literals = CommandLiterals::read(&command, &[]);
+
+        let found =
+            BTreeSet::from_iter(literals.secrets.iter().chain(&literals.doubts.given).map(String::as_str));
+        assert_eq!(found, BTreeSet::from(["hazelnut", "walnut"]));
+    }
+
+    #[test]
+    fn the_body_of_a_request_is_no_login() {
+        let script = "#!/bin/sh\ncurl -u root:$PASSWORD -d @other -H 'Accept: */*' $1";
+
+        assert!(found(script, "{\"ResetType\": \"GracefulShutdown\"}", &[]).is_empty());
     }
 
     #[test]
