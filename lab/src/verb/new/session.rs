@@ -366,6 +366,10 @@ impl Session<'_> {
     fn play(&mut self, round: &Round) -> Result<(), VerbError> {
         check_interrupt(self.recorder)?;
         let first = self.plan.first_plug();
+        if self.repeats_suspect_command(round) {
+            eprintln!("  {:14} left out, because it may switch another plug again", round.name());
+            return Ok(());
+        }
         match round {
             Round::Read(action) => self.read(*action),
             Round::Switch(plug) => self.switch_and_back(plug)?,

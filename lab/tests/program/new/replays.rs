@@ -99,6 +99,7 @@ fn a_replay_never_hides_a_command_for_a_plug_that_had_its_state_already() {
     let run = site.run_misbehaving("BEFORE", "on", "put 2 on");
 
     run.assert_exit(Exit::Findings).assert_prints("`on` of plug 3 also sent a command for ANOTHER PLUG");
+    assert_eq!(site.switched(), "3 off, 3 on", "the reboot would repeat that command");
     let learn = r#""$0" learn my/web/*.jsonl --agent ./fence_web -o again"#;
     site.fixture.run_command(&mut site.fixture.shell(learn)).assert_prints("which a replay would hide");
 }

@@ -11,7 +11,7 @@ use crate::exit::{ExitKind, VerbError};
 use crate::terminal::harmless_lines;
 use crate::verb::new::agent::lacks_plug_option;
 use crate::verb::new::listing;
-use crate::verb::new::plan::describe_plug;
+use crate::verb::new::plan::{Round, describe_plug};
 use crate::verb::new::plug_places::{PlugCommands, PlugPlaces};
 use crate::verb::new::recorder::RecordedCall;
 use crate::verb::new::requests::{SentRequest, StatusRequests};
@@ -139,6 +139,19 @@ impl Session<'_> {
             transcript.header.extra.insert(MAY_SWITCH_OTHERS.to_owned(), true.into());
         }
         Ok(())
+    }
+
+    /// Returns whether a round would send the commands that are suspected of switching another plug. Only a new
+    /// recording of the same plug may do so, because it can clear the suspicion.
+    pub(super) fn repeats_suspect_command(&self, round: &Round) -> bool {
+        let first = self.plan.first_plug();
+        let repeats = match round {
+            Round::Switch(plug) => plug != first,
+            Round::Reboot(method) => method.as_deref() != Some("cycle"),
+            Round::Disable => true,
+            Round::Read(_) | Round::MissingPlug | Round::WrongLogin => false,
+        };
+        repeats && self.folder.notes.surplus.contains_key(first)
     }
 
     /// Describes the requests of `off` that have no counterpart in `on`.

@@ -32,8 +32,8 @@ impl Session<'_> {
         let cause = match events.find_map(|event| event.extra.get(OMITTED)?.as_str()) {
             Some(why) => format!("The recorder left out {why}."),
             None => "The agent must send the same requests in each call, apart from ids that the device only repeats, and must \
-                     take its login from options. A checksum over an id, or encryption, prevents a replay. If a request states \
-                     the length of the password as text, use an account whose password has 12 characters."
+                     take its login from options. Encryption prevents a replay, and so does a checksum over an id or a password. \
+                     If a request states the length of the password as text, use an account whose password has 12 characters."
                 .to_owned(),
         };
         let words =
