@@ -24,6 +24,8 @@ pub struct DeviceSummary {
     pub agents: Vec<String>,
     /// Where the knowledge comes from.
     pub provenance: DeviceProvenance,
+    /// Whether it was learnt, and so knows only what was recorded.
+    pub is_draft: bool,
     /// Anything a reader should know.
     pub note: Option<String>,
     /// Its table `[sandbox]`, unchecked.
@@ -65,6 +67,7 @@ impl DeviceSummary {
             firmware: raw.device.firmware,
             agents: raw.device.agents,
             provenance,
+            is_draft: raw.device.provenance.get_ref().learnt,
             note: raw.device.note,
             id: folder.id,
         })

@@ -119,8 +119,11 @@ struct ImpostorCandidate {
 impl ImpostorIndex {
     /// Returns devices of the same protocol that an operator might mistake for this one. For each vendor in
     /// the corpus, that is the first device by name that shares no agent with this one.
+    ///
+    /// A draft has no impostors, and is none. It knows only its own agent's requests, and the folders beside it are
+    /// there by chance.
     pub(crate) fn find_for(&mut self, spec: &DeviceSpec) -> Vec<String> {
-        let Some(corpus) = spec.folder.neighbours() else { return Vec::new() };
+        let Some(corpus) = spec.folder.neighbours().filter(|_| !spec.is_draft()) else { return Vec::new() };
         let index = self.0.iter().position(|(known, _)| *known == corpus).unwrap_or_else(|| {
             let others = read_corpus(&corpus);
             self.0.push((corpus, others));
@@ -152,7 +155,8 @@ fn read_corpus(corpus: &Corpus) -> Vec<ImpostorCandidate> {
         .folders()
         .unwrap_or_default()
         .into_iter()
-        .filter_map(|folder| DeviceSummary::read(folder).ok());
+        .filter_map(|folder| DeviceSummary::read(folder).ok())
+        .filter(|device| !device.is_draft);
     let mut others: Vec<ImpostorCandidate> = devices
         .map(|DeviceSummary { id, protocols, agents, .. }| ImpostorCandidate {
             id,
@@ -162,4 +166,32 @@ fn read_corpus(corpus: &Corpus) -> Vec<ImpostorCandidate> {
         .collect();
     others.sort_by(|left, right| left.id.cmp(&right.id));
     others
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the impostors of a BMC that has another one beside it.
+    fn impostors(is_draft: [bool; 2]) -> Vec<String> {
+        let root = tempfile::tempdir().unwrap();
+        for (name, is_draft) in ["own", "other"].into_iter().zip(is_draft) {
+            let folder = root.path().join("my").join(name);
+            let text = format!(
+                "format = '1.0'\n[device]\nvendor = 'my'\nmodel = '{name}'\nagents = ['fence_{name}']\n\
+                 provenance = {{ kind = 'recorded', learnt = {is_draft}, from = ['a test'] }}\n\
+                 [plant]\nplugs = [{{ name = '{name}' }}]\n[face.ipmi]\n"
+            );
+            std::fs::create_dir_all(&folder).unwrap();
+            std::fs::write(folder.join("device.toml"), text).unwrap();
+        }
+        ImpostorIndex::default().find_for(&DeviceSpec::load(&root.path().join("my/own")).unwrap())
+    }
+
+    #[test]
+    fn a_draft_has_no_impostor_and_is_none() {
+        assert_eq!(impostors([false, false]), ["my/other"]);
+        assert!(impostors([true, false]).is_empty());
+        assert!(impostors([false, true]).is_empty());
+    }
 }
