@@ -213,7 +213,8 @@ impl LintRun {
         let values = stored_call::review(call, &builtin_metadata(call.agent_name()));
         let (commands, others): (Vec<_>, Vec<_>) = values.into_iter().partition(|value| value.runs_command);
         let list = |values: &[StoredValue]| {
-            self.rules.scan.mask(&Vec::from_iter(values.iter().map(|value| format!("`{value}`"))).join(", "))
+            let masked = values.iter().map(|value| format!("`{}`", self.rules.scan.mask(&value.to_string())));
+            Vec::from_iter(masked).join(", ")
         };
 
         let place = format!("{}:1:1", file.display());

@@ -258,6 +258,7 @@ mod tests {
     fn terms_and_small_numbers_are_understood_and_nothing_else() {
         for text in [
             "PowerState #ComputerSystem.v1_5_0.ComputerSystem iDRAC PCIeDevices NVMe IPv6Addresses SNMPv3 eth0 x86_64",
+            "snmp_auth_prot snmp_priv_prot privlvl notls gnutlscli_path hostlist HOLD_PWR_BTN RIB_INFO hpiLO-> --norc",
             "Outlet 12: OFF, 0x001f, 230.5 V, 21 °C, DL380, AAAAAAAA, rebooting, 00000000-0000-4000-8000-000000000001",
         ] {
             assert!(is_understood(text), "{text}");

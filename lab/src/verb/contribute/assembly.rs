@@ -277,6 +277,7 @@ impl AssembledDevice {
     /// Returns what is certain, likely and unknown about the device, one line for each fact.
     pub(super) fn report(&self) -> Vec<String> {
         let mut lines = self.notes.clone();
+        let has_whole_fit = self.fits.iter().any(|(_, fit)| fit.comparison.verdict() == FitVerdict::Fits);
         for (name, Verification { shape, comparison }) in &self.fits {
             // `verify` cannot ask a replay. The notes say how a learned device was checked.
             if self.is_learned() && comparison.verdict() == FitVerdict::NotCompared {
@@ -309,7 +310,10 @@ impl AssembledDevice {
                     differences.len() - LISTED
                 ));
             }
-            lines.extend(comparison.gaps.iter().map(|gap| format!("not compared: {gap}")));
+            // A recording of `status` has no power command, which is no gap if another recording has it.
+            if !has_whole_fit {
+                lines.extend(comparison.gaps.iter().map(|gap| format!("not compared: {gap}")));
+            }
         }
         lines
     }
