@@ -321,14 +321,12 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
-        let address = DeviceAddress::from(listener.local_addr().unwrap());
+        let server = listener.local_addr().unwrap().ip().into();
+        let session = tls::connect(tls::unverified_client().unwrap(), server).unwrap();
         let standing = DeviceStanding::default();
-        let client = TcpStream::connect(address.socket).await.unwrap();
-        let far = accept(accepted, &[], &standing, false);
-        let (near, far) = tokio::join!(connect(socket, &address, &client, None, &[]), far);
-        let (DeviceSide::Rustls(mut near), mut far) = (near.unwrap().side, far.unwrap()) else {
-            panic!("not rustls")
-        };
+        let (near, far) =
+            tokio::join!(TlsSide::handshake(socket, session), accept(accepted, &[], &standing, false));
+        let (mut near, mut far) = (near.unwrap(), far.unwrap());
 
         far.tls.send(b"a").unwrap();
         far.tls.send(b"b").unwrap();
