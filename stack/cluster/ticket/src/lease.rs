@@ -128,6 +128,8 @@ pub struct TicketLease<'a> {
     round: Option<RequestRound>,
     /// For each other candidate, the number of the round for which this site has last given up its own election.
     gave_way_to: BTreeMap<usize, u32>,
+    /// The round of the holder's last update that this member has stored.
+    stored_round: Option<u32>,
     /// The number of the latest round. It starts at the seed, so that no answer from before a restart fits.
     rounds: u32,
     /// When to renew the lease, or to try to get it.
@@ -183,6 +185,7 @@ impl<'a> TicketLease<'a> {
             ballot: None,
             round: None,
             gave_way_to: BTreeMap::new(),
+            stored_round: None,
             rounds: seed,
             next_try: zero,
             next_question: zero,

@@ -191,7 +191,10 @@ impl TicketLease<'_> {
         self.follow(Some(from), request.term);
         self.witnesses = None;
         self.promise(self.ticket.expire.max(request.valid_for), request.is_from_boothd());
-        if !is_known || request.command == MemberCommand::Update {
+        // The holder repeats an update until it is answered. A site with a slow CIB that stored each copy would never catch up.
+        let is_new_update = request.command == MemberCommand::Update
+            && (request.is_from_boothd() || self.stored_round.replace(request.round) != Some(request.round));
+        if !is_known || is_new_update {
             self.store();
         }
         self.answer(if self.is_revoking { RequestStatus::Elsewhere } else { RequestStatus::AlreadyGranted });

@@ -424,3 +424,24 @@ fn a_manual_ticket_needs_no_majority_and_never_expires() {
         assert_eq!(member.lease.state().is_granted, is_granted, "{stored:?}");
     }
 }
+
+#[test]
+fn a_repeated_update_is_answered_but_not_stored_again() {
+    for (rounds, expected) in [([7, 7, 8, 8], [true, false, true, false]), ([BOOTHD_ROUND; 4], [true; 4])] {
+        let mut lease = TestMember::new(StoredState::Nothing).lease;
+
+        let stores = rounds.map(|round| {
+            let update =
+                Message { leader: Some(OTHER_SITE), term: 1, round, ..Message::new(MemberCommand::Update) };
+            let effects = lease.handle(Duration::from_secs(LATER), LeaseEvent::Message(OTHER_SITE, update));
+            assert!(
+                effects
+                    .iter()
+                    .any(|it| matches!(it, LeaseEffect::Send(_, sent) if sent.command == MemberCommand::Ack))
+            );
+            effects.iter().any(|it| matches!(it, LeaseEffect::Store(_)))
+        });
+
+        assert_eq!(stores, expected, "{rounds:?}");
+    }
+}
