@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use fencelab_secrets::doubtful::{decode_base64, is_long_random, is_password, login_password, words};
 use fencelab_secrets::{SHORTEST, doubtful, http};
+use percent_encoding::percent_decode_str;
 
 use crate::redact::Redactor;
 use crate::scan::searchable;
@@ -138,7 +139,10 @@ fn passwords_in_request(request: &str) -> Vec<String> {
         }
         _ => [request, ""],
     };
-    let passwords = parts.into_iter().flat_map(words).filter(|word| is_password(word));
+    let passwords = parts
+        .into_iter()
+        .flat_map(words)
+        .filter(|word| is_password(&percent_decode_str(word).decode_utf8_lossy()));
     passwords.map(str::to_owned).collect()
 }
 
@@ -186,6 +190,13 @@ mod tests {
         let line = format!("unlock Maple41Tq {TOKEN}\r\n");
 
         assert_eq!(masked(&DoubtRules::default(), &[&line, &line]), ["unlock ******** ********\r\n"; 2]);
+    }
+
+    #[test]
+    fn a_word_in_a_url_is_judged_without_its_escapes() {
+        let request = |value: &str| format!("GET /?c={value}&name=My%20Rack HTTP/1.0\r\n\r\n");
+
+        assert_eq!(masked(&DoubtRules::default(), &[&request("kX9%23mQ2%24vL")]), [request("********")]);
     }
 
     #[test]

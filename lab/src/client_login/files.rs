@@ -63,9 +63,10 @@ pub(crate) fn named_files(command: &RecordedCommand) -> Vec<NamedFile> {
         let modules = Vec::from_iter(imports.flat_map(paths_in).map(|name| format!("{name}.py")));
         let matches =
             Vec::from_iter(code.clone().flat_map(paths_in).flat_map(|word| expand_pattern(word, path)));
+        let joined = Vec::from_iter(code.clone().flat_map(joined_paths));
         add_files(
             &mut files,
-            code.flat_map(paths_in).chain(modules.iter().chain(&matches).map(String::as_str)),
+            code.flat_map(paths_in).chain(modules.iter().chain(&matches).chain(&joined).map(String::as_str)),
             path.parent(),
         );
     }
@@ -89,11 +90,18 @@ fn expand_pattern(word: &str, script: &Path) -> Vec<String> {
     found.into_iter().flatten().flatten().take(FILES_MAX).map(|path| path.display().to_string()).collect()
 }
 
-/// Adds the files that exist. A script may name one in its own folder, as in `$(dirname "$0")/login`.
+/// Returns the paths that a line may build from two parts, as `join(here, "etc", "pdu.ini")` does.
+fn joined_paths(line: &str) -> Vec<String> {
+    let parts = Vec::from_iter(paths_in(line).filter(|part| !part.contains('/')));
+    parts.array_windows().map(|[folder, name]| format!("{folder}/{name}")).collect()
+}
+
+/// Adds the files that exist. A script may name one in or below its own folder, as in `$(dirname "$0")/etc/login`.
 fn add_files<'a>(files: &mut Vec<NamedFile>, words: impl Iterator<Item = &'a str>, beside: Option<&Path>) {
     for word in words {
-        let neighbour = || NamedFile::read(beside?.join(word.rsplit('/').next()?).to_str()?);
-        let file = NamedFile::read(word).or_else(neighbour);
+        let mut ends = [word].into_iter().chain(word.match_indices('/').map(|(at, _)| &word[at + 1..]));
+        let file = NamedFile::read(word)
+            .or_else(|| ends.find_map(|end| NamedFile::read(beside?.join(end).to_str()?)));
         if let Some(file) =
             file.filter(|new| files.len() < FILES_MAX && files.iter().all(|it| it.path != new.path))
         {

@@ -86,6 +86,7 @@ fn named_secrets(file: &NamedFile) -> Vec<String> {
         }
     }
     secrets.extend(assigned_secrets(&file.text));
+    secrets.extend(unpacked_secrets(&file.text));
     secrets.retain(|secret| !secret.starts_with(['$', '`', '[']));
     secrets
 }
@@ -129,6 +130,31 @@ fn assigned_secrets(script: &str) -> Vec<String> {
                 secrets.push(secret.to_owned());
                 secrets.extend(doubts::decode_base64(secret).map(|text| text.trim().to_owned()));
             }
+        }
+    }
+    secrets
+}
+
+/// Returns the constants that one list gives to another, as in `USER, PASSWORD = "root", "walnut"` and in Perl's
+/// `($user, $pass) = qw(root walnut)`.
+fn unpacked_secrets(script: &str) -> Vec<String> {
+    static LISTS: LazyLock<Regex> = LazyLock::new(|| {
+        let pattern = r"(?m)^\s*(?:my|our)?\s*\(?((?:\$?\w+ *, *)+\$?\w+)\)? *= *(qw)?\(?([^()\n;]*)";
+        Regex::new(pattern).expect("the pattern is valid")
+    });
+
+    let mut secrets = Vec::new();
+    for found in LISTS.captures_iter(script) {
+        let values = match found.get(2) {
+            Some(_) => Vec::from_iter(found[3].split_whitespace().map(Some)),
+            None => Vec::from_iter(
+                found[3].split(',').map(|it| it.trim().strip_prefix(['"', '\''])?.split(['"', '\'']).next()),
+            ),
+        };
+        for (name, value) in found[1].split(',').zip(values) {
+            let name = name.trim().trim_start_matches('$');
+            secrets
+                .extend(value.into_iter().flat_map(|value| given::in_value(name, value)).map(str::to_owned));
         }
     }
     secrets
@@ -251,6 +277,8 @@ mod tests {
             ("#!/bin/bash\nPW=$(base64 -d <<< d2FsbnV0)", ""),
             ("#!/bin/sh\nPW=`printf '%s\\n' walnut`", ""),
             ("#!/usr/bin/perl\nrequire \"$Bin/other\";", "%cfg=(passwd=>q{walnut});"),
+            ("#!/usr/bin/python3\nUSER, PORT, PASSWORD = 'root', 23, \"walnut\"", ""),
+            ("#!/usr/bin/perl\nmy ($user,$pass)=qw(root walnut);", ""),
             ("#!/bin/sh\nread -r user pass < ./other", "root walnut\n"),
             ("#!/bin/sh\nIFS=: read -r user pw <other", "root:walnut\n"),
             ("#!/bin/sh\nPASSWORD=$(./other pdu1)", "#!/bin/sh\necho walnut\n"),
@@ -275,7 +303,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join("conf.d")).unwrap();
         for (name, text) in [
-            ("off", "#!/bin/sh\nfor f in \"$dir\"/conf.d/*.sh; do . $f; done\nlogin -f .cloginrc\n"),
+            (
+                "off",
+                "#!/bin/sh\nfor f in \"$dir\"/conf.d/*.sh; do . $f; done\nlogin -f .cloginrc\n. $dir/conf.d/a\nread(join(dir, 'conf.d', 'b'))",
+            ),
+            ("conf.d/a", "PASSWORD=peanut\n"),
+            ("conf.d/b", "[pdu]\npasswd = chestnut\n"),
             ("conf.d/pdu.sh", "PDU_PWD=hazelnut\n"),
             (".cloginrc", "add method pdu1 {telnet}\nadd password pdu1 {walnut}\n"),
         ] {
@@ -287,7 +320,7 @@ mod tests {
 
         let found =
             BTreeSet::from_iter(literals.secrets.iter().chain(&literals.doubts.given).map(String::as_str));
-        assert_eq!(found, BTreeSet::from(["hazelnut", "walnut"]));
+        assert_eq!(found, BTreeSet::from(["chestnut", "hazelnut", "peanut", "walnut"]));
     }
 
     #[test]
