@@ -31,7 +31,7 @@ pub(crate) fn prepare(
     };
     command.args(args).envs(tools.map(|folder| ("PATH", stand_ins::search_path(folder))));
     if let Some(server) = server {
-        network::avoid_proxies(&mut command, server.ip(), true);
+        network::avoid_proxies(&mut command, &server.ip().to_string(), true);
     }
     Ok(command)
 }

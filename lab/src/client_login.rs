@@ -2,8 +2,9 @@
 //! `replay` looks there again.
 
 mod files;
-mod literals;
 mod options;
+mod scripts;
+mod tool_call;
 
 use std::collections::BTreeSet;
 
@@ -13,8 +14,9 @@ use fencelab_transcript::LinkInfo;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::files::named_files;
-pub(crate) use self::literals::CommandLiterals;
 pub(crate) use self::options::{bmc_key, in_options, tool_passwords};
+pub(crate) use self::scripts::CommandScripts;
+pub(crate) use self::tool_call::ToolLogin;
 use crate::credentials::variable;
 
 /// The field of a transcript's `link` that holds the [`LoginSource`].
@@ -36,6 +38,8 @@ pub(crate) enum LoginSource {
     Argument { number: usize },
     /// The options of a tool that this script calls.
     Script { name: String },
+    /// Only the call of this tool has shown it, as when a script gets it from a password store.
+    Call { program: String },
     /// The first line of a file, or the word after the `number`th such label in it.
     File { name: String, label: Option<String>, number: usize },
 }
@@ -58,12 +62,14 @@ impl std::fmt::Display for LoginSource {
             Self::Options => f.write_str("the command's options"),
             Self::Variable { name } => write!(f, "the variable {name}"),
             Self::Argument { number } => write!(f, "argument {number} of the command"),
+            Self::Call { program } => write!(f, "the call of {program}"),
             Self::Script { name } | Self::File { name, .. } => write!(f, "the file {name}"),
         }
     }
 }
 
 /// A login that the command may use.
+#[derive(Clone)]
 pub(crate) struct FoundLogin {
     pub(crate) source: LoginSource,
     pub(crate) login: DeviceLogin,
@@ -121,6 +127,13 @@ impl FoundLogins {
 
     pub(crate) fn all(&self) -> impl Iterator<Item = &FoundLogin> {
         self.named.iter().chain(&self.in_scripts).chain(&self.guessed)
+    }
+
+    /// Returns the place in which the command has this password. `text` is that of the command and its files.
+    pub(crate) fn place_of(&self, password: &str, text: &str) -> Option<&FoundLogin> {
+        // A variable that nothing mentions may have the same value by chance.
+        let is_unused = |found: &&FoundLogin| matches!(&found.source, LoginSource::Variable { name } if !text.contains(name) && !name.starts_with("IPMI"));
+        self.all().filter(|found| found.login.get("password") == Some(password)).min_by_key(is_unused)
     }
 
     /// Returns the login in the place that a transcript names, or else the likeliest one that is called a password.

@@ -12,6 +12,7 @@ macro_rules! eprintln {
 }
 
 mod address;
+mod allowed_host;
 mod authority;
 mod cli;
 mod client_command;
@@ -22,7 +23,6 @@ mod control;
 mod corpus;
 mod credentials;
 mod dialogue;
-mod doubtful_values;
 mod emulation_recorder;
 mod exit;
 mod help;
@@ -36,6 +36,7 @@ mod outcome;
 mod output;
 mod progress;
 mod protocol;
+mod questions;
 mod rack;
 mod ready;
 #[cfg(test)]
@@ -49,6 +50,7 @@ mod speed;
 mod ssh_wrapper;
 mod terminal;
 mod text_table;
+mod unknown_values;
 mod verb;
 mod wire_marks;
 mod wording;
@@ -60,6 +62,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     if let Some(exit) = fencelab_exec::sandbox::run_helper() {
+        return exit;
+    }
+    if let Some(exit) = fencelab_exec::observer::run_helper() {
         return exit;
     }
     if let Some(exit) = fencelab_drill::run_helper() {

@@ -95,12 +95,12 @@ pub(crate) fn check_redirect(sandbox: &Sandbox, words: &[String]) -> Result<(), 
 }
 
 /// Lets a command reach one of our servers directly. A proxy that the user has set for other hosts would get the
-/// password of the device, and might pass a power command on.
-pub(crate) fn avoid_proxies(command: &mut Command, server: IpAddr, may_use_others: bool) {
+/// password of the device, and might pass a power command on. `servers` is a list with commas.
+pub(crate) fn avoid_proxies(command: &mut Command, servers: &str, may_use_others: bool) {
     let as_text =
         |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
     let variables = Vec::from_iter(std::env::vars_os().filter_map(as_text));
-    for (name, value) in proxies::proxy_changes(&variables, &server.to_string(), may_use_others) {
+    for (name, value) in proxies::proxy_changes(&variables, servers, may_use_others) {
         match value {
             Some(value) => command.env(name, value),
             None => command.env_remove(name),

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
+use fencelab_base::process::Signal;
 use fencelab_suites::StopHandle;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -49,15 +50,20 @@ impl ShutdownSignals {
 
 /// Returns whether this program was started by `nohup` or the like, and must survive its terminal.
 fn is_hangup_ignored() -> bool {
-    static AT_START: LazyLock<bool> = LazyLock::new(|| {
+    is_ignored(Signal::SIGHUP)
+}
+
+/// Returns whether this program was started with a signal ignored.
+pub(crate) fn is_ignored(signal: Signal) -> bool {
+    static AT_START: LazyLock<u64> = LazyLock::new(|| {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let mask = status
-            .lines()
-            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-        // SIGHUP is signal 1, and has the lowest bit.
-        mask.is_some_and(|mask| mask & 1 == 1)
+        let mut lines = status.lines();
+        lines
+            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok())
+            .unwrap_or_default()
     });
-    *AT_START
+    // Signal 1 has the lowest bit.
+    *AT_START >> (signal as u32 - 1) & 1 == 1
 }
 
 /// From now on, SIGINT, SIGTERM or SIGHUP stops the run, which then reports what it has found. A second

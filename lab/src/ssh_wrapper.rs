@@ -4,13 +4,14 @@
 //! shared connection, ssh would get past them to the real device.
 
 pub(crate) mod host_keys;
+mod known_hosts;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -30,13 +31,15 @@ const VERB: &str = "run-ssh";
 /// The file in the folder with a line for each port and name of a device. It exists only if ssh can also reach other
 /// hosts, whose connections must stay as they are.
 const TARGET: &str = "target";
-const KNOWN_HOSTS: &str = "known_hosts";
+pub(crate) const KNOWN_HOSTS: &str = "known_hosts";
 /// The file in the folder that lists the files of the client's keys, for the recorder.
 const KEY_LIST: &str = "keys";
 
 /// ssh uses the first value that it gets for an option, so these override the command's and the user's.
 const OPTIONS: [&str; 4] =
     ["-oControlPath=none", "-oGlobalKnownHostsFile=/dev/null", "-oCheckHostIP=no", "-oLogLevel=ERROR"];
+/// This is given only to an ssh that has such a command, because older versions refuse the option.
+const WITHOUT_HOSTS_COMMAND: &str = "-oKnownHostsCommand=none";
 /// The further options in a replay, which has no real device to mistake for another.
 const TRUSTING_OPTIONS: [&str; 2] = ["-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null"];
 /// The options of ssh(1) that take a value.
@@ -73,6 +76,23 @@ impl SshWrapper {
         let lines = named.chain(usual.map(|entry| entry.path())).map(|path| format!("{}\n", path.display()));
         fs::write(self.folder.join(KEY_LIST), String::from_iter(lines))?;
         Ok(self.folder.join(KEY_LIST))
+    }
+
+    /// Returns the words that take the place of ssh in an observed command.
+    pub(crate) fn words(&self, real: &Path) -> io::Result<Vec<OsString>> {
+        Ok(vec![std::env::current_exe()?.into(), VERB.into(), self.folder.clone().into(), real.into()])
+    }
+
+    /// Returns the file that another client than ssh opens in the place of a `known_hosts`, unless it can have that one. The
+    /// client of a recorder writes to a copy, because it would add the recorder's key.
+    pub(crate) fn known_hosts_for(&self, file: &Path, is_written: bool) -> io::Result<Option<PathBuf>> {
+        let content = match host_keys::with_recorder_keys(&self.folder, file)? {
+            None if is_written => fs::read(file).unwrap_or_default(),
+            None => return Ok(None),
+            Some(content) => content,
+        };
+        let copy = scratch::folder_until_exit()?.join(KNOWN_HOSTS);
+        fs::write(&copy, content).map(|()| Some(copy))
     }
 
     /// Returns the replacements for a sandbox: a wrapper for each installed ssh, and for other clients a `known_hosts`
@@ -128,17 +148,26 @@ impl SshWrapper {
         Ok(vec![(installed.clone(), real), (wrapper, installed)])
     }
 
-    /// Tells the wrappers by which name and at which address the command finds each device.
-    pub(crate) fn aim_at(&self, devices: &[(Option<&str>, SocketAddr)]) -> io::Result<()> {
-        let (mut targets, mut known_hosts) = (String::new(), String::new());
-        for (number, (name, address)) in devices.iter().enumerate() {
+    /// Tells the wrappers which connections are for a device. All others stay as they are.
+    pub(crate) fn name_targets(&self, devices: &[(Option<&str>, SocketAddr)]) -> io::Result<()> {
+        let mut targets = String::new();
+        for (name, address) in devices {
             let port = address.port();
-            targets += &format!("{port} {}\n{port} {}\n", address.ip(), name.unwrap_or("localhost"));
+            targets += &format!("{port} {}\n", address.ip());
+            targets.extend(name.map(|name| format!("{port} {name}\n")));
+        }
+        fs::write(self.folder.join(TARGET), targets)
+    }
+
+    /// Tells the wrappers in a sandbox by which name and at which address the command finds each device.
+    pub(crate) fn aim_at(&self, devices: &[(Option<&str>, SocketAddr)]) -> io::Result<()> {
+        let mut known_hosts = String::new();
+        for (number, (name, address)) in devices.iter().enumerate() {
             let folder = host_keys::device_folder(&self.folder, number);
             known_hosts += &host_keys::stand_in(&folder, own_host_keys(*name, *address)?);
         }
         if self.has_host_network {
-            fs::write(self.folder.join(TARGET), targets)?;
+            self.name_targets(devices)?;
         }
         fs::write(self.folder.join(KNOWN_HOSTS), known_hosts)
     }
@@ -203,15 +232,22 @@ pub(crate) fn run_if_asked() -> Option<ExitCode> {
                 return Some(ExitCode::from(u8::MAX));
             }
         };
-        ssh.args(OPTIONS);
+        ssh.args(OPTIONS)
+            .args(values_of(&settings, "knownhostscommand").next().map(|_| WITHOUT_HOSTS_COMMAND));
     }
     eprintln!("fencelab: cannot run ssh: {}", ssh.arg0("ssh").args(arguments).exec());
     Some(ExitCode::from(u8::MAX))
 }
 
+/// Returns whether ssh itself connects to a device, by any of its names.
 fn is_for_target(settings: &str, targets: &str) -> bool {
     let [port, host] = ["port", "hostname"].map(|name| values_of(settings, name).next().unwrap_or_default());
-    targets.lines().any(|target| target.eq_ignore_ascii_case(&format!("{port} {host}")))
+    let is_target = |host: &str| targets.lines().any(|it| it.eq_ignore_ascii_case(&format!("{port} {host}")));
+    if values_of(settings, "proxyjump").next().is_some() {
+        return false;
+    }
+    is_target(host)
+        || (host, 0).to_socket_addrs().into_iter().flatten().any(|it| is_target(&it.ip().to_string()))
 }
 
 /// Asks ssh which settings result from its arguments and its files.

@@ -10,6 +10,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use fencelab_link::{LinkTarget, World};
@@ -40,8 +41,11 @@ pub struct CrawlSettings {
     pub target: LinkTarget,
     /// Its address, by which its links may name it too.
     pub address: Option<IpAddr>,
-    /// Whether it speaks HTTP inside TLS. Its certificate is not checked.
+    /// Whether it speaks HTTP inside TLS.
     pub is_tls: bool,
+    /// The PEM files by which it must prove who it is before it gets the login. The device's own certificate is enough,
+    /// whatever its name or date. Without this, nothing is checked, and the crawl may run in any world.
+    pub authorities: Option<Vec<PathBuf>>,
     /// The user and the password, if it needs a login.
     pub login: Option<(String, Secret)>,
     /// Whether a session is opened and closed. Otherwise each request carries the login, and all of them are GET.

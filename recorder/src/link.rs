@@ -20,7 +20,7 @@ use serde_json::Value;
 pub use console::StreamSettings;
 pub use datagrams::{DatagramProtocol, DatagramSettings, SessionContext, TapFactory};
 pub(crate) use gate::Gatekeeper;
-pub use gate::LoginGate;
+pub use gate::{Admission, GateOwner, LateLogins, LoginGate};
 
 /// A protocol that the recorder supports: its names, ports and secrets.
 pub trait RecordedProtocol: fmt::Debug + Send + Sync {

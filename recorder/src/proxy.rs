@@ -28,9 +28,11 @@ use crate::link::console::StreamCarrier;
 use crate::link::{Gatekeeper, LinkKind, StreamSettings};
 use crate::{DeviceLink, ListenLocation, RedactingWriter};
 use datagrams::DatagramRelay;
+pub(crate) use streams::CheckedLink;
 #[cfg(feature = "fuzzing")]
 pub use streams::ssh::fuzz::take as fuzz_ssh;
 use streams::{ConnectedClients, ReporterFactory};
+pub use streams::{DeviceReach, EarlyConnections, SilentDevice};
 use writer::EventWriter;
 
 /// The time that the stream relay may take to stop.
@@ -89,11 +91,13 @@ pub struct DeviceAddress {
     pub name: Option<String>,
     /// The other addresses of that name.
     pub others: Vec<IpAddr>,
+    /// Whether this address leads the client to the proxy, so that links in HTTP can keep it.
+    pub is_redirected: bool,
 }
 
 impl From<SocketAddr> for DeviceAddress {
     fn from(socket: SocketAddr) -> Self {
-        Self { socket, name: None, others: Vec::new() }
+        Self { socket, name: None, others: Vec::new(), is_redirected: false }
     }
 }
 
@@ -106,12 +110,26 @@ pub enum ProxySocket {
     Streams(TcpListener),
 }
 
+impl ProxySocket {
+    /// Returns the address to which it is bound.
+    ///
+    /// # Errors
+    /// The system has no resources for the question.
+    pub fn local_address(&self) -> io::Result<SocketAddr> {
+        match self {
+            Self::Datagrams(socket) => socket.local_addr(),
+            Self::Streams(listener) => listener.local_addr(),
+        }
+    }
+}
+
 /// A running proxy. If it is dropped without [`finish`](Self::finish), it stops and still writes what it has
 /// relayed.
 pub struct RecordingProxy {
     place: ListenLocation,
     started: Instant,
     settle_limit: Duration,
+    early_connections: Option<EarlyConnections>,
     to_writer: WriterQueue,
     relaying: Mutex<Option<RelayHandle>>,
     writer_thread: Mutex<Option<JoinHandle<Result<RecordingSummary, fencelab_transcript::Error>>>>,
@@ -214,18 +232,23 @@ impl RecordingProxy {
         writer: RedactingWriter,
         limits: ProxyLimits,
     ) -> io::Result<Self> {
-        Self::begin(link, writer, limits.settle, |kind, to_writer| match (kind, socket) {
+        let mut early_connections = None;
+        let mut proxy = Self::begin(link, writer, limits.settle, |kind, to_writer| match (kind, socket) {
             (LinkKind::Datagrams(datagrams), ProxySocket::Datagrams(socket)) => {
                 relay_datagrams(socket, device.socket, limits, to_writer, Gatekeeper::new(datagrams))
             }
             (LinkKind::Streams(streams), ProxySocket::Streams(listener)) => {
                 let reporters = ReporterFactory::new(to_writer);
                 let clients = Arc::clone(reporters.clients());
-                let (address, runtime) = streams::start(listener, device, streams, reporters)?;
+                let early = early_connections.insert(EarlyConnections::new(device.socket, reporters.clone()));
+                let (address, runtime) =
+                    streams::start(listener, device, streams, (reporters, early.clone()))?;
                 Ok((ListenLocation::from_address(address), RelayHandle::Streams(runtime, clients)))
             }
             _ => Err(io::Error::new(io::ErrorKind::InvalidInput, "the link needs another kind of socket")),
-        })
+        })?;
+        proxy.early_connections = early_connections;
+        Ok(proxy)
     }
 
     /// Starts relaying between a serial port and a new pseudo-terminal, which clients open instead of the
@@ -267,6 +290,7 @@ impl RecordingProxy {
             place,
             started,
             settle_limit,
+            early_connections: None,
             to_writer,
             relaying: Mutex::new(Some(relaying)),
             writer_thread: Mutex::new(Some(writer_thread)),
@@ -276,6 +300,11 @@ impl RecordingProxy {
     /// Returns where clients reach the proxy.
     pub fn location(&self) -> &ListenLocation {
         &self.place
+    }
+
+    /// Returns the means to connect to the device before a client does, if the link carries streams over TCP.
+    pub fn early_connections(&self) -> Option<&EarlyConnections> {
+        self.early_connections.as_ref()
     }
 
     /// Names another address at which clients reach the proxy, because their sandbox redirects it.

@@ -15,7 +15,7 @@ use fencelab_transcript::{
     Error, EventKind, Side, TranscriptEvent, TranscriptHeader, TranscriptReader, Writer,
 };
 
-use crate::link;
+use crate::{ValueScreen, link};
 
 /// Earlier events are searched for a new secret at once until this many bytes have been read again. After that, a search waits
 /// until the file has doubled, so that many logins do not take quadratic time.
@@ -46,6 +46,7 @@ pub struct RedactingWriter {
     joiner: LineJoiner,
     /// Whether what has been written holds a secret that is spread over several events.
     has_spread_secret: bool,
+    screen: Option<ValueScreen>,
 }
 
 impl RedactingWriter {
@@ -145,7 +146,15 @@ impl RedactingWriter {
             reread: 0,
             joiner: LineJoiner::default(),
             has_spread_secret: false,
+            screen: None,
         })
+    }
+
+    /// Lets only those events into the file that have passed a screen.
+    #[must_use]
+    pub fn with_screen(mut self, screen: ValueScreen) -> Self {
+        self.screen = Some(screen);
+        self
     }
 
     /// Masks these secrets too, also in what has been written.
@@ -160,15 +169,30 @@ impl RedactingWriter {
     /// The event cannot be written.
     pub fn record(&mut self, mut event: TranscriptEvent) -> Result<(), Error> {
         event.at = event.at.max(self.last);
+        self.last = event.at;
         if is_answer(&event) {
             self.is_started.store(true, Ordering::Relaxed);
         }
         // Learn first, because the event may itself reveal the secret that must be masked in it.
         self.redactor.learn(&event);
         self.masked += u64::from(self.redactor.clean(&mut event));
-        self.writer.write(&event)?;
-        self.last = event.at;
-        let lines = self.joiner.push(usize::try_from(self.events).unwrap_or(usize::MAX), &event);
+        match &self.screen {
+            Some(screen) => self.write_screened(screen.push(event)),
+            None => self.write(&event),
+        }
+    }
+
+    /// A secret may have become known while these events waited.
+    fn write_screened(&mut self, mut events: Vec<TranscriptEvent>) -> Result<(), Error> {
+        if events.len() > 1 {
+            self.redactor.clean_all(&mut events);
+        }
+        events.iter().try_for_each(|event| self.write(event))
+    }
+
+    fn write(&mut self, event: &TranscriptEvent) -> Result<(), Error> {
+        self.writer.write(event)?;
+        let lines = self.joiner.push(usize::try_from(self.events).unwrap_or(usize::MAX), event);
         self.search(&lines);
         self.events += 1;
         tracing::trace!(events = self.events, session = event.session, masked = self.masked, "recorded");
@@ -181,6 +205,9 @@ impl RedactingWriter {
     /// # Errors
     /// The file holds one and cannot be replaced.
     pub fn finish(&mut self) -> Result<(), Error> {
+        if let Some(screen) = self.screen.take() {
+            self.write_screened(screen.finish(&self.redactor))?;
+        }
         let lines = self.joiner.finish();
         self.search(&lines);
         self.mask_earlier(true)?;

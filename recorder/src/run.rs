@@ -41,6 +41,11 @@ impl RecordedCommand {
         Self { command: command.to_vec(), input, intent }
     }
 
+    /// Returns a command that gets no options on standard input, or whose input belongs to another process.
+    pub fn from_words(command: &[String]) -> Self {
+        Self { command: command.to_vec(), input: None, intent: CommandIntent::from_command(command) }
+    }
+
     /// Overrides the action and the plug with those that `intent` has.
     #[must_use]
     pub fn with_intent(mut self, intent: CommandIntent) -> Self {
@@ -181,7 +186,7 @@ pub fn run(command: &[String], proxy: &RecordingProxy) -> io::Result<ExitStatus>
         let (program, arguments) = words.split_first().ok_or_else(no_command)?;
         Command::new(program).args(arguments).stdin(stdin).status().map(Some)
     };
-    RecordedCommand { command: command.to_vec(), input: None, intent: CommandIntent::from_command(command) }
+    RecordedCommand::from_words(command)
         .run_against(proxy, runner)?
         .ok_or_else(|| io::ErrorKind::Interrupted.into())
 }

@@ -6,7 +6,9 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=preload");
+    println!("cargo::rerun-if-changed=../../stack/lib/clock/preload/lists.rs");
     compile("home");
+    compile("observe");
     compile("redirect");
 }
 

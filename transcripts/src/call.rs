@@ -15,7 +15,6 @@ mod bmc_key;
 mod marking;
 mod option;
 mod secret_file;
-mod secret_settings;
 mod secrets;
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 //! What each side of a session sends is joined into lines, and the lines are searched.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::{PLACEHOLDER, Secret, SecretMasker, apply, audit, http};
@@ -180,7 +181,12 @@ impl JoinedLine {
 pub struct SecretParts {
     /// By event and offset: whether a secret begins at this byte.
     bytes: HashMap<usize, BTreeMap<usize, bool>>,
+    /// By event and offset: the text that takes the place of a secret, if that is not the placeholder.
+    replacements: HashMap<(usize, usize), String>,
 }
+
+/// A search for the parts of a text that are to be replaced, each with its replacement.
+pub(crate) type ReplacementSearch<'a> = &'a dyn Fn(&[u8]) -> Vec<(Range<usize>, String)>;
 
 impl SecretParts {
     /// Adds the secrets of a line. If the independent search of `audit` would still find one after that, the whole line is added.
@@ -196,6 +202,21 @@ impl SecretParts {
                 // Remove all that was sent between the first and the last byte of the secret, including what was erased.
                 if let Some(part @ [first, ..]) = reading.get(edit.range) {
                     self.insert(&line.bytes[*first..=part[part.len() - 1]]);
+                }
+            }
+        }
+    }
+
+    /// Adds the parts of a line that are to be replaced, and that no single event holds.
+    pub(crate) fn add_replacements(&mut self, line: &JoinedLine, find: ReplacementSearch<'_>) {
+        for reading in line.readings() {
+            for (range, replacement) in find(&line.text(&reading)) {
+                let bytes = &line.bytes[reading[range.start]..=reading[range.end - 1]];
+                if let [first, .., last] = bytes
+                    && first.event != last.event
+                {
+                    self.replacements.insert((first.event, first.offset), replacement);
+                    self.insert(bytes);
                 }
             }
         }
@@ -222,7 +243,9 @@ impl SecretParts {
                 for (at, letter) in text.char_indices() {
                     // A character becomes the placeholder if a secret begins in it, and is dropped if it is a later part of one.
                     match parts.range(at..at + letter.len_utf8()).map(|(_, is_first)| *is_first).max() {
-                        Some(true) => masked.push_str(PLACEHOLDER),
+                        Some(true) => masked.push_str(
+                            self.replacements.get(&(number, at)).map_or(PLACEHOLDER, String::as_str),
+                        ),
                         Some(false) => {}
                         None => masked.push(letter),
                     }

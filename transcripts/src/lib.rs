@@ -30,7 +30,6 @@ pub mod actions;
 mod bytes;
 pub mod call;
 mod decode;
-pub mod doubts;
 mod encode;
 mod error;
 pub mod fmt;
@@ -48,6 +47,7 @@ pub mod setup;
 mod text;
 mod transcript;
 pub mod turns;
+pub mod values;
 mod version;
 mod writer;
 

@@ -14,6 +14,7 @@ use crate::joined::{JoinedLine, LineJoiner};
 use crate::review::{self, MaskingReview};
 use crate::scan::{SecretScan, join, searchable};
 use crate::text::LineReader;
+use crate::values::{OpenQuestion, open_questions};
 use crate::{
     ActionMark, Error, EventKind, FormatVersion, MessageBody, TranscriptEvent, TranscriptHeader, decode,
     encode, json, redact,
@@ -315,6 +316,11 @@ impl FileLinter<'_> {
 
     /// Reports what the recorder would have masked or left out of a turn.
     fn check_masking(&mut self, at: &NumberedLine<'_>, event: &TranscriptEvent) {
+        for OpenQuestion { number, .. } in open_questions(std::slice::from_ref(event)) {
+            let what = "has a masked value that may or may not be a secret, so no replay can pass";
+            let hint = format!("run `fencelab fmt` with --secret {number}, or with --keep {number}=VALUE");
+            self.add_finding(at, "", LintSeverity::Warning, what, hint);
+        }
         let (field, content) = match &event.kind {
             EventKind::Say { body: MessageBody::Text(text), .. } => ("text", text.clone().into_bytes()),
             EventKind::Say { body: MessageBody::Hex(bytes), .. } => ("hex", searchable(bytes)),

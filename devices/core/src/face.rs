@@ -228,6 +228,9 @@ pub trait Face: Debug + Send {
     /// Sets the variables that the client which connects next has given to its shell.
     fn set_next_variables(&mut self, _variables: &crate::shell::ShellVariables) {}
 
+    /// Sets the command that the client which connects next runs in the place of a shell.
+    fn set_next_command(&mut self, _command: Option<&str>) {}
+
     /// Returns whether a client may connect with a single command instead of a shell.
     fn takes_commands(&self) -> bool {
         false

@@ -110,7 +110,7 @@ impl StreamPump {
 
     /// Opens a connection. Its output comes in chunks, and an empty one ends it.
     pub(super) fn connect(&self, peer: SocketAddr, user: Option<&str>) -> mpsc::UnboundedReceiver<Vec<u8>> {
-        self.connect_shell(peer, user, ShellVariables::default())
+        self.connect_shell(peer, user, ShellVariables::default(), None)
     }
 
     /// Opens a connection for a client that may have given variables to its shell.
@@ -119,10 +119,11 @@ impl StreamPump {
         peer: SocketAddr,
         user: Option<&str>,
         variables: ShellVariables,
+        command: Option<String>,
     ) -> mpsc::UnboundedReceiver<Vec<u8>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.senders().insert(peer, sender);
-        let connect = ClientAction::Connect { user: user.map(str::to_owned), variables };
+        let connect = ClientAction::Connect { user: user.map(str::to_owned), variables, command };
         self.react(peer, connect);
         receiver
     }

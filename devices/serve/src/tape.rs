@@ -19,17 +19,13 @@ pub(crate) enum ClientAction<'a> {
     Connect {
         user: Option<String>,
         variables: fencelab_devices::ShellVariables,
+        /// The command that reads the input in the place of a shell.
+        command: Option<String>,
     },
     /// Tries a password before it connects, as with SSH.
-    LogIn {
-        user: String,
-        password: String,
-    },
+    LogIn { user: String, password: String },
     /// Runs a single command.
-    Run {
-        user: String,
-        command: String,
-    },
+    Run { user: String, command: String },
     /// Closes its sending side.
     Finish,
 }
@@ -56,7 +52,8 @@ impl ClientAction<'_> {
         device.advance(now);
         match self {
             ClientAction::Send(bytes) => device.handle(now, face, peer, bytes),
-            ClientAction::Connect { user, variables } => {
+            ClientAction::Connect { user, variables, command } => {
+                device.set_next_command(face, command.as_deref());
                 device.set_next_variables(face, variables);
                 device.connect_shell(now, face, peer, user.as_deref(), variables.prompt());
             }
@@ -72,7 +69,9 @@ impl ClientAction<'_> {
     fn to_static(&self) -> ClientAction<'static> {
         match self.clone() {
             ClientAction::Send(bytes) => ClientAction::Send(bytes.into_owned().into()),
-            ClientAction::Connect { user, variables } => ClientAction::Connect { user, variables },
+            ClientAction::Connect { user, variables, command } => {
+                ClientAction::Connect { user, variables, command }
+            }
             ClientAction::LogIn { user, password } => ClientAction::LogIn { user, password },
             ClientAction::Run { user, command } => ClientAction::Run { user, command },
             ClientAction::Finish => ClientAction::Finish,

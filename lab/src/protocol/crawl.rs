@@ -1,11 +1,13 @@
 //! `fencelab record --link redfish --device HOST --crawl`: all resources of a Redfish service, as a mockup.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use fencelab_exec::trust::CA_VARIABLES;
 use fencelab_link::LinkTarget;
 use fencelab_link::live::LiveWorld;
 use fencelab_recorder::crawl::{self, CrawlEnd, CrawlFolder, CrawlProgress, CrawlSettings, CrawledService};
@@ -14,10 +16,10 @@ use fencelab_wire::http::relay::WebServer;
 use indicatif::ProgressBar;
 
 use super::{LinkName, console};
-use crate::address;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::signals::stop_on_signal;
 use crate::terminal::print_notice;
+use crate::{address, authority, input};
 
 /// How often a line is printed if standard error is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
@@ -28,7 +30,7 @@ pub(crate) struct CrawlArgs {
     /// Read all resources of a Redfish service into the --output folder, as a mockup for `fencelab import`.
     ///
     /// Every request is a GET. Log entries, sessions and schemas are left out. Ctrl-C keeps what has been read so
-    /// far.
+    /// far. The password is sent only if the device's certificate is valid, or if --trust names that certificate.
     #[arg(long, requires = "output")]
     #[arg(conflicts_with_all = ["command", "walk", "action", "plug", "ca", "listen", "expose", "IdentityArgs"])]
     crawl: bool,
@@ -47,11 +49,18 @@ impl CrawlArgs {
         &self,
         link: LinkName,
         device: &str,
-        credentials: Option<&Path>,
+        (credentials, trust): (Option<&Path>, &[PathBuf]),
         folder: &Path,
         force: bool,
     ) -> Result<ExitKind, VerbError> {
-        let settings = self.settings(link, device, credentials)?;
+        let mut settings = self.settings(link, device, credentials)?;
+        for file in trust {
+            std::fs::File::open(file).map_err(|error| input::unreadable(file, error))?;
+        }
+        // Without a login, an impostor gets nothing.
+        let usual = CA_VARIABLES.into_iter().filter_map(authority::file_of_variable);
+        let files = BTreeSet::from_iter(trust.iter().cloned().chain(usual));
+        settings.authorities = settings.login.is_some().then(|| files.into_iter().collect());
         let name = folder.display();
         if !force && folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
             let words =
@@ -129,6 +138,7 @@ impl CrawlArgs {
             target,
             address: Some(socket.ip()),
             is_tls,
+            authorities: None,
             login,
             uses_session: self.session,
             secrets,

@@ -1,5 +1,6 @@
-//! `fencelab fmt FILE...`: rewrites transcripts in their canonical form, and sets fields of their headers.
+//! `fencelab fmt FILE...`: rewrites transcripts in their canonical form, sets fields of their headers, and answers their masks.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
@@ -10,10 +11,12 @@ use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_transcript::fmt::canonical;
 use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::values::{ValueAnswer, answer, open_questions};
 use fencelab_transcript::{TranscriptFile, TranscriptHeader, Writer};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::CONTRIBUTOR;
+use crate::unknown_values::print_unanswered;
 use crate::{input, output};
 
 /// The examples below the options in `--help`.
@@ -21,6 +24,7 @@ const EXAMPLES: &str = "\
 Examples:
   fencelab fmt off.jsonl
   fencelab fmt --vendor ACME --model P8 --licence CC0-1.0 *.jsonl
+  fencelab fmt off.jsonl --secret 1 --keep 2=Web01Prod
   fencelab fmt --check transcripts/corpus/acme/pdu8/*.jsonl      # in CI";
 
 /// Options of `fmt`.
@@ -36,6 +40,55 @@ pub(crate) struct FmtArgs {
     check: bool,
     #[command(flatten)]
     header: HeaderArgs,
+    #[command(flatten)]
+    answers: AnswerArgs,
+}
+
+// `record`, `new` and `import` write a mask such as `**?1**` for each value about which they have got no answer.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Answering a numbered mask, such as **?1**")]
+#[group(conflicts_with = "check")]
+struct AnswerArgs {
+    /// The masked values with these numbers are secrets. A replay then accepts any value in their places.
+    #[arg(long, value_name = "NUMBER", value_delimiter = ',')]
+    secret: Vec<u32>,
+    /// The masked value with this number is harmless, so put it back. Give it as the client sends it. May be repeated.
+    #[arg(long, value_name = "NUMBER=VALUE", value_parser = parse_kept_value)]
+    keep: Vec<(u32, String)>,
+}
+
+fn parse_kept_value(text: &str) -> Result<(u32, String), &'static str> {
+    let (number, value) = text.split_once('=').filter(|(_, value)| !value.is_empty()).unwrap_or_default();
+    let number =
+        number.parse().map_err(|_| "give the number of the mask and its value, as in 1=Web01Prod")?;
+    Ok((number, value.to_owned()))
+}
+
+impl AnswerArgs {
+    fn all(&self) -> impl Iterator<Item = (u32, ValueAnswer<'_>)> {
+        let secrets = self.secret.iter().map(|number| (*number, ValueAnswer::Secret));
+        secrets.chain(self.keep.iter().map(|(number, value)| (*number, ValueAnswer::Harmless(value))))
+    }
+
+    /// Replaces the masks in these files, which may have been recorded together. No file changes if a number is in none.
+    fn apply(&self, files: &[PathBuf]) -> Result<(), VerbError> {
+        let transcripts: Vec<_> =
+            files.iter().map(|path| input::transcript(path)).collect::<Result<_, _>>()?;
+        let questions = transcripts.iter().flat_map(|transcript| open_questions(&transcript.events));
+        let mut open = BTreeSet::from_iter(questions.map(|question| question.number));
+        if let Some((number, _)) = self.all().find(|(number, _)| !open.remove(number)) {
+            let words =
+                format!("there is no mask **?{number}** without an answer; `fencelab lint` lists the masks");
+            return Err(VerbError::new(ExitKind::Usage, words));
+        }
+
+        for (path, mut transcript) in files.iter().zip(transcripts) {
+            self.all().for_each(|(number, given)| answer(&mut transcript.events, number, given));
+            output::check_saved(transcript.save(path))?;
+            print_unanswered(&path.display().to_string(), &open_questions(&transcript.events));
+        }
+        Ok(())
+    }
 }
 
 // These options of `fmt` change the header of each file.
@@ -89,6 +142,9 @@ impl HeaderArgs {
 }
 
 pub(crate) fn run(args: FmtArgs) -> Result<ExitKind, VerbError> {
+    if args.answers.all().next().is_some() {
+        args.answers.apply(&args.files)?;
+    }
     let mut exit = ExitKind::Success;
     for path in &args.files {
         let name = path.display().to_string();

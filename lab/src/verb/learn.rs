@@ -15,6 +15,7 @@ use fencelab_suites::draft_choice::{
     ChosenDraft, DraftClient, DraftKind, NoDraft, TemplateFlaw, choose_draft,
 };
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
+use fencelab_transcript::values::check_answered;
 
 use self::report::{report, report_ready, report_refuted};
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -188,6 +189,8 @@ fn read(file: &Path) -> Result<NamedTranscript, VerbError> {
     } else {
         crate::protocol::formats::import_for_learning(file)?
     };
+    check_answered(&transcript)
+        .map_err(|why| VerbError::new(ExitKind::Untested, format!("{}: {why}", file.display())))?;
     crate::wire_marks::complete(&mut transcript);
     Ok(NamedTranscript {
         name: format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy()),

@@ -12,7 +12,6 @@ mod login;
 mod masking;
 mod plan;
 mod plug_places;
-mod questions;
 mod recorder;
 mod requests;
 mod route;
@@ -31,9 +30,9 @@ use self::agent::RealAgent;
 pub(crate) use self::args::NewArgs;
 use self::folder::{DraftFolder, Notes};
 use self::plan::RecordingPlan;
-use self::questions::Questions;
 use self::recorder::Recorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::questions::Questions;
 use crate::terminal::harmless_lines;
 
 /// The most bytes of options on standard input.

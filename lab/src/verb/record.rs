@@ -2,15 +2,21 @@
 
 mod call;
 mod capture_tool;
+mod clients;
 mod cluster;
 mod command;
+mod file;
+mod finishing;
+mod job;
 mod login;
+mod observed;
 mod outcome;
 pub(crate) mod plugin;
 mod programs;
 mod proxied;
 mod rack;
 mod real_device;
+mod sandboxed;
 mod secrets;
 mod surroundings;
 mod trust;
@@ -26,6 +32,8 @@ use fencelab_recorder::{RedactingWriter, redacting_writer};
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{ClientIdentity, LinkInfo, TranscriptHeader};
 
+use self::file::ClaimedName;
+use crate::allowed_host::AllowedHost;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::{IdentityArgs, author_name};
 use crate::network::NetworkArgs;
@@ -73,6 +81,8 @@ docs/devices/recording.md has a recipe for each protocol.";
 /// Options of `record`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = EXAMPLES)]
+// These open the sandbox of an agent that needs one. Any other recorded command has no sandbox.
+#[command(mut_arg("host_network", |it| it.hide(true)), mut_arg("allow_socket", |it| it.hide(true)))]
 pub(crate) struct RecordArgs {
     /// The protocol of the device, or of the cluster.
     #[arg(long, value_parser = cluster::link_parser())]
@@ -129,18 +139,27 @@ pub(crate) struct RecordArgs {
     /// Without this file, the logins come from the environment: FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and
     /// FENCELAB_BMC_KG; FENCELAB_SNMP_COMMUNITY, FENCELAB_SNMP_USER, _PASSWORD, _AUTH, _PRIVACY and
     /// _PRIVACY_PASSWORD; FENCELAB_CONSOLE_USER, _PASSWORD, _IDENTITY and _PROMPT. If those variables are not set,
-    /// fencelab reads the login from the recorded command, for example from ipmitool's -U and -P.
+    /// fencelab reads the login from the recorded command and from the tools that it starts, for example from
+    /// ipmitool's -U and -P. To mask a further value without a question, add it as the password of another user.
     ///
     /// The recorder uses the logins to decrypt the traffic, to mask secrets in the transcript, and for --walk and
     /// --crawl. The client must still log in itself.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
-    /// Keep this value in the transcript, although it looks like a password or a token. The device's login is always
-    /// masked.
+    /// This value is no secret, so keep it in the transcript without a question. May be repeated. The device's login is
+    /// always masked.
     #[arg(long, value_name = "VALUE")]
     keep: Vec<String>,
+    /// This host is no fencing device, for example a webhook. May be repeated.
+    ///
+    /// Without this option, a recording is incomplete if the command has reached another host on the port of a --device.
+    #[arg(long, value_name = "HOST[:PORT]")]
+    allow_host: Vec<AllowedHost>,
     #[command(flatten)]
     network: NetworkArgs,
+    /// Write the finished transcript to this file in memory, with its unknown values. `new` asks about those by itself.
+    #[arg(long, hide = true, value_name = "FILE")]
+    hand_over: Option<PathBuf>,
     /// Make this file if nothing was sent to the device. Without a transcript, `new` could not tell that from a lost answer.
     #[arg(long, hide = true, value_name = "FILE")]
     unsent_marker: Option<PathBuf>,
@@ -156,10 +175,11 @@ pub(crate) struct RecordArgs {
     /// address. On a serial line, {path} becomes the recorder's terminal. With --link command, {stand-ins} becomes
     /// the folder of the wrapper scripts.
     ///
-    /// The command runs in a sandbox, where connections to --device go to the recorder, and no other host can be reached.
+    /// The command runs as it does without fencelab, and only its connections to --device pass through the recorder.
+    /// fencelab also waits for the command's background processes.
     ///
-    /// If the command fails, fencelab saves the recording, prints a warning and still exits with 0. If the command
-    /// also tries to reach another host, fencelab exits with 8.
+    /// If the command fails, fencelab saves the recording, prints a warning and still exits with 0. If the recording may
+    /// lack a device that the command has used, fencelab exits with 8.
     ///
     /// Without a command, the recorder prints its address and records any client until you press Ctrl-C.
     #[arg(last = true, value_name = "COMMAND")]
@@ -187,6 +207,21 @@ impl RecordArgs {
         self.unsent_marker.is_none()
     }
 
+    /// Returns whether the command runs in a sandbox: an agent that `new` calls, or one that is known to contact other hosts.
+    fn needs_sandbox(&self) -> bool {
+        !self.has_usual_command() || refuse_confined(&self.command).is_err()
+    }
+
+    /// Returns whether the transcript may replace a file. A default name is claimed with an empty one.
+    fn may_replace(&self) -> bool {
+        self.force || self.output.is_none()
+    }
+
+    /// Returns the position of the device among those of the command.
+    fn position(&self) -> usize {
+        self.place.as_ref().map_or(0, |place| place.position)
+    }
+
     /// Returns the device in a form that suits a file name.
     fn plain_device(&self) -> String {
         self.device.chars().map(|c| if c.is_alphanumeric() || c == '.' { c } else { '-' }).collect()
@@ -200,7 +235,9 @@ impl RecordArgs {
 
 pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
     address::check_listen_address(args.listen.ip(), args.expose)?;
-    args.network.check_listen_address(args.listen.ip(), &args.command)?;
+    if args.needs_sandbox() {
+        args.network.check_listen_address(args.listen.ip(), &args.command)?;
+    }
     let devices = match <[RecordArgs; 1]>::try_from(rack::split(&args)?) {
         Ok([only]) => return record_one_device(only),
         Err(devices) => devices,
@@ -224,21 +261,30 @@ fn record_one_device(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
     if matches!(args.link, LinkName::Command | LinkName::Serial | LinkName::Cluster(_)) {
         refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     }
-    let path = args.output.clone().unwrap_or_else(|| file_name(&args));
     cluster::check_options(&args)?;
     if let LinkName::Cluster(fabric) = args.link {
-        return cluster::run(&args, fabric, &path);
+        let free = || default_names(&args, ".jsonl").find(|path| !path.exists()).unwrap_or_default();
+        return cluster::run(&args, fabric, &args.output.clone().unwrap_or_else(free));
     }
+    let claim =
+        args.output.is_none().then(|| ClaimedName::first_free(default_names(&args, ".jsonl"))).transpose()?;
+    let path = args.output.clone().or_else(|| Some(claim.as_ref()?.path().to_owned())).unwrap_or_default();
     if args.crawl.is_wanted() {
-        return args.crawl.run(args.link, &args.device, args.credentials.as_deref(), &path, args.force);
+        return args.crawl.run(
+            args.link,
+            &args.device,
+            (args.credentials.as_deref(), &args.trust),
+            &path,
+            args.force,
+        );
     }
-    output::check_writable(&path, args.force)?;
+    output::check_writable(&path, args.may_replace())?;
     if args.walk.is_wanted() {
         return args.walk.run(args.link, &args.device, args.credentials.as_deref(), &path, |link, port| {
             let mut header = header(&args, link.info(Some(port)));
             header.provenance = Some(String::from("walked live"));
             args.identity.fill_header(&mut header);
-            start(&path, args.force, header, link.secrets())
+            start(&path, args.may_replace(), header, link.secrets())
         });
     }
     if args.link == LinkName::Command {
@@ -307,8 +353,8 @@ fn header(args: &RecordArgs, link: LinkInfo) -> TranscriptHeader {
     header
 }
 
-/// Returns a name such as `ipmi-10.0.0.5-20261122T131004Z.jsonl`, with a number added if that exists.
-fn file_name(args: &RecordArgs) -> PathBuf {
+/// Returns a name such as `ipmi-10.0.0.5-20261122T131004Z` with an ending, and then the same with each number added.
+fn default_names(args: &RecordArgs, ending: &'static str) -> impl Iterator<Item = PathBuf> + use<> {
     let now: String = redacting_writer::captured_now()
         .chars()
         .take_while(|c| *c != '.')
@@ -317,8 +363,6 @@ fn file_name(args: &RecordArgs) -> PathBuf {
     let plain = args.plain_device();
     let link = cluster::link_name(args.link);
     let name = format!("{link}-{plain}-{}Z", now.trim_end_matches('Z'));
-    let numbered = (2..).map(|number| PathBuf::from(format!("{name}-{number}.jsonl")));
-    let free =
-        std::iter::once(PathBuf::from(format!("{name}.jsonl"))).chain(numbered).find(|path| !path.exists());
-    free.unwrap_or_default()
+    let first = PathBuf::from(format!("{name}{ending}"));
+    std::iter::once(first).chain((2_u32..).map(move |number| format!("{name}-{number}{ending}").into()))
 }

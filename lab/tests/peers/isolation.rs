@@ -1,7 +1,8 @@
-//! A command that is given no address cannot get past the recorder. These tests need user namespaces and curl.
+//! A command that is given no address is recorded all the same. These tests need user namespaces and curl.
 
 mod agents;
 
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 
 use crate::fixture::{Exit, Fixture};
@@ -25,17 +26,17 @@ fn a_client_with_a_fixed_host_is_recorded_whether_or_not_it_uses_the_proxy() {
 }
 
 #[test]
-fn no_other_server_can_be_reached() {
+fn another_server_is_reached_directly() {
     let [device, other] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    other.set_nonblocking(true).unwrap();
-    let record = format!("record --link http --device {}", device.local_addr().unwrap());
+    let (device_address, other_address) = (device.local_addr().unwrap(), other.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let (mut client, _) = other.accept().unwrap();
+        BufReader::new(&client).lines().map(Result::unwrap).find(String::is_empty);
+        client.write_all(b"HTTP/1.0 200 OK\r\n\r\nfrom the other server").unwrap();
+    });
 
-    let other_address = other.local_addr().unwrap().to_string();
-    for (option, reason) in [("--proxytunnel", "was refused"), ("--noproxy 127.0.0.1", &other_address)] {
-        let run =
-            Fixture::new().run(&format!("{record} -- curl {option} http://{}/", other.local_addr().unwrap()));
+    let run = Fixture::new()
+        .run(&format!("record --link http --device {device_address} -- curl http://{other_address}/"));
 
-        run.assert_exit(Exit::Network).assert_prints(reason);
-        assert!(other.accept().is_err());
-    }
+    run.assert_exit(Exit::Network).assert_prints("from the other server").assert_prints("never connected");
 }

@@ -1,9 +1,11 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
 mod jobs;
+mod observing;
 mod scripts;
 mod trust;
 mod under_faults;
+mod values;
 mod ways_out;
 mod without_namespaces;
 

@@ -59,7 +59,8 @@ impl LoggedRun {
     /// Returns the events of the imported log, and asserts that neither it nor the output holds a password.
     fn imported(&self, passwords: &[&str]) -> Vec<Value> {
         let out = self.path("imported.jsonl");
-        let printed = run(fencelab().arg("import").arg(self.path("log")).arg("-o").arg(&out));
+        let printed =
+            run(fencelab().arg("import").arg(self.path("log")).args(["--keep=outlet1", "-o"]).arg(&out));
         assert!(printed.status.success(), "{}", all_output(&printed));
         let text = std::fs::read_to_string(&out).unwrap();
         for password in passwords {

@@ -129,9 +129,10 @@ fn import_masks_what_may_be_secret_unless_it_is_kept() {
     let fixture = Fixture::new();
     fixture.write("pdu.har", archive().replace("/control", &format!("/{TOKEN}/control?x=Maple41Tq")));
 
-    fixture.run("import pdu.har -o masked.jsonl").assert_success().assert_prints("masked 2 values");
+    fixture.run("import pdu.har -o masked.jsonl").assert_success().assert_prints("2 masked values");
     fixture.run("import pdu.har --keep Maple41Tq -o kept.jsonl").assert_success();
+    fixture.run("fmt kept.jsonl --secret 1").assert_success();
 
-    assert!(fixture.read("masked.jsonl").contains("POST /********/control?x=******** "));
+    assert!(fixture.read("masked.jsonl").contains("POST /**?1**/control?x=**?2** "));
     assert!(fixture.read("kept.jsonl").contains("POST /********/control?x=Maple41Tq "));
 }

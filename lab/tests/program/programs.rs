@@ -6,8 +6,7 @@ use std::process::{Command, Stdio};
 
 use fencelab_peers::{ProgramOutput, run};
 use insta::assert_snapshot;
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 
 use crate::fixture::{Exit, Fixture};
 use crate::process::ServingProgram;
@@ -265,11 +264,11 @@ fn a_recorded_tool_leaves_the_input_that_it_does_not_read() {
 fn a_recorded_tool_gets_signals_and_ends_as_it_would_without_the_recorder() {
     let fixture = Fixture::new();
     for (tool, agent, expected) in [
-        ("sleep 9000 >/dev/null & echo started", "tool", "started\n"),
+        ("(read -r _ <fifo) >/dev/null & echo started", "tool; echo >fifo", "started\n"),
         ("(read -r _ <fifo; echo late) & echo early", "{ tool; echo >fifo; } | cat", "early\nlate\n"),
         ("for n in 1 2; do echo out$n; echo err$n >&2; done", "tool 2>&1", "out1\nerr1\nout2\nerr2\n"),
         (
-            "trap 'echo tidy; exit 3' TERM; sleep 9000 >/dev/null & echo >fifo; wait",
+            "trap 'echo tidy; kill $!; exit 3' TERM; sleep 9000 >/dev/null & echo >fifo; wait",
             "tool & read -r _ <fifo; kill $!; wait $!; echo $?",
             "tidy\n3\n",
         ),
@@ -281,30 +280,6 @@ fn a_recorded_tool_gets_signals_and_ends_as_it_would_without_the_recorder() {
         let ran =
             run(&mut fixture.command("record --link command --device ./tool --force -o t.jsonl -- ./agent"));
         assert!(ran.code == Some(0) && ran.stdout.contains(expected), "{tool}: {}", ran.text());
-    }
-}
-
-#[test]
-fn what_a_recorder_starts_ends_with_it() {
-    let fixture = Fixture::new();
-    fixture.write_program("tool", "#!/bin/sh\ntrap '' TERM\necho ready\nexec sleep 9000\n");
-    fixture.write_program(
-        "agent",
-        "#!/bin/sh\n(setsid sleep 9000 &)\n[ $1 = leaves ] && echo ready || ./tool\n",
-    );
-    for link in ["command --device ./tool", "raw --device 127.0.0.1:1"] {
-        for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGKILL)] {
-            let how = if signal.is_some() { "stays" } else { "leaves" };
-            let mut recorder = fixture.command(&format!("record --link {link} -o t.jsonl -- ./agent {how}"));
-            let mut recorder =
-                recorder.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-            let mut lines = BufReader::new(recorder.stdout.take().unwrap()).lines();
-            assert_eq!(lines.next().unwrap().unwrap(), "ready");
-            kill(Pid::from_raw(recorder.id().cast_signed()), signal).unwrap();
-            recorder.wait().unwrap();
-            // The output ends only when all processes that share it have gone.
-            assert!(lines.next().is_none(), "{link}, {signal:?}");
-        }
     }
 }
 

@@ -59,12 +59,20 @@ fn record(service: &EmulatedPdu, folder: &Path) -> Command {
 fn a_crawl_switches_nothing_and_becomes_a_device() {
     let folder = tempfile::tempdir().unwrap();
     let service = EmulatedPdu::start("hpe/ilo5-redfish");
+    let certificate = tempfile::NamedTempFile::new().unwrap();
     let crawl = |more: &[&str], password: &str| {
         run(record(&service, folder.path())
-            .args(["--crawl", "-o", "crawl"])
+            .args(["--crawl", "-o", "crawl", "--trust"])
+            .arg(certificate.path())
             .args(more)
             .env("FENCELAB_CONSOLE_PASSWORD", password))
     };
+    let address = format!("{}:{}", service.host(), service.port());
+    let distrusted = run(record(&service, folder.path()).args(["--crawl", "-o", "crawl"]));
+    assert!(distrusted.code == Some(5) && distrusted.stderr.contains("--trust"), "{distrusted:?}");
+    let save = format!("openssl s_client -connect {address} </dev/null | openssl x509 -out \"$0\"");
+    succeed(Command::new("sh").args(["-c", &save]).arg(certificate.path()));
+
     let refused = crawl(&[], "Walnut-77");
     assert!(
         refused.code == Some(5) && refused.stderr.contains("check the user and the password"),

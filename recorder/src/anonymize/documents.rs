@@ -58,7 +58,8 @@ impl PrivacySurvey {
             let fixed = match from {
                 Side::Agent if http::starts_message(text.as_bytes()) => text.split([' ', '?', ';']).nth(1),
                 Side::Device if !has_logged_in => Some(text.as_str()),
-                _ => None,
+                Side::Device => bare_prompt(text),
+                Side::Agent => None,
             };
             has_logged_in |= *from == Side::Agent;
             let words =
@@ -230,4 +231,12 @@ impl JsonReplacer<'_> {
             members.insert(self.text(&name), value);
         }
     }
+}
+
+/// Returns the word of a prompt such as `apc>` at the end of a turn. Clients wait for that word, whoever has logged in.
+fn bare_prompt(turn: &str) -> Option<&str> {
+    let line = turn.rsplit(['\r', '\n']).next()?.trim_end();
+    let word =
+        line.strip_suffix(['>', '#', '$', '%', ':'])?.trim_matches(|sign: char| !sign.is_alphanumeric());
+    (!word.contains([' ', '@'])).then_some(word)
 }

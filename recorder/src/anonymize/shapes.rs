@@ -175,7 +175,7 @@ impl PrivacySurvey {
         let is_large = quad.address.octets()[0] >= 100;
         match is_version {
             // The clue is trusted unless the numbers contradict it, as in `version 192.168.0.5` or `host 2.1.0.4`.
-            Some(true) if !quad.address.is_private() || !is_large => self.add_product(&value.to_string()),
+            Some(true) if !is_large => self.add_product(&value.to_string()),
             Some(false) if is_large || quad.address.is_private() => {
                 self.add_value(PrivateKind::Address, value)
             }

@@ -3,7 +3,7 @@
 //! In a transcript, a variable is the array `[object, type, value]`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::Ipv6Addr;
 use std::sync::LazyLock;
 
 use fencelab_base::hex;
@@ -269,7 +269,7 @@ fn read_octets(survey: &mut PrivacySurvey, oid: &str, bytes: &[u8]) -> Option<Ve
             survey.add_guess(PrivateKind::Mac, PrivateValue::Bytes(bytes.to_vec()));
         }
         // Four or sixteen binary bytes may be an IP address. Other binary values are not judged here.
-        (None, &[a, b, c, d]) if is_binary && Ipv4Addr::new(a, b, c, d).is_private() => {
+        (None, &[a, b, c, d]) if is_binary && !are_states(bytes) => {
             survey.add_guess(PrivateKind::Address, PrivateValue::V4([a, b, c, d].into()));
         }
         (None, _) if !is_text || is_binary && bytes.len() == 16 => {
@@ -290,6 +290,11 @@ fn read_octets(survey: &mut PrivacySurvey, oid: &str, bytes: &[u8]) -> Option<Ve
         }
     }
     None
+}
+
+/// Returns whether four bytes are the states of outlets, as small numbers or as a mask of up to eight bits.
+fn are_states(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| *byte < 8) || bytes.ends_with(&[0, 0, 0])
 }
 
 /// Judges the texts of one column. Names of outlets differ from row to row, and are not sentences, dates or base64.

@@ -116,6 +116,15 @@ fn is_unlike_a_path(address: Ipv4Addr) -> bool {
     is_distinctive_v4(address) || address.octets().iter().filter(|octet| **octet >= 10).count() >= 3
 }
 
+/// Returns whether four arcs are neither numbers of rows, most of which are small, nor the letters of a name.
+fn is_unlike_an_index(address: Ipv4Addr) -> bool {
+    let octets = address.octets();
+    octets[0] >= 10
+        && is_distinctive_v4(address)
+        && octets.iter().filter(|octet| **octet >= 10).count() >= 3
+        && !octets.iter().all(u8::is_ascii_graphic)
+}
+
 /// Returns the MAC address that seems to end the index of a vendor's table.
 fn last_mac(arcs: &[u32]) -> Option<[u8; 6]> {
     let at = arcs.len().checked_sub(6).filter(|at| *at >= FIRST_ADDRESS && !arcs.starts_with(&MIB_2))?;
@@ -148,8 +157,8 @@ pub(super) fn survey(survey: &mut PrivacySurvey, arcs: &[u32]) {
     let last = arcs.len().saturating_sub(4);
     if let Some(address) = octets::<4>(arcs, last).map(Ipv4Addr::from)
         && last >= FIRST_ADDRESS
-        && address.is_private()
-        && (is_unlike_a_path(address) || is_in_address_group(arcs))
+        && (address.is_private() && (is_unlike_a_path(address) || is_in_address_group(arcs))
+            || is_unlike_an_index(address))
     {
         survey.add_guess(PrivateKind::Address, PrivateValue::V4(address));
     } else if let Some(mac) = last_mac(arcs) {

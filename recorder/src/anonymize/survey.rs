@@ -8,10 +8,12 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use fencelab_base::hex;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 
+use fencelab_secrets::terms::{is_term, words};
+
 use super::kind::{FieldRole, PrivateKind, PrivateValue};
 use super::unknown::{DeviceNeed, UnknownText};
 use super::vocabulary::{self, is_distinctive, is_ordinary};
-use super::words::{AcceptedWords, is_term, words};
+use super::words::AcceptedWords;
 
 /// A shorter word would match everywhere.
 const SHORTEST_WORD: usize = 3;
@@ -60,7 +62,7 @@ pub struct PrivacySurvey {
     pub(super) port_names: HashSet<Vec<u8>>,
     /// The names of the members of JSON objects, and the words in the names of HTTP header fields, in lower case.
     pub(super) member_names: BTreeSet<String>,
-    /// The words in the paths of HTTP requests and in the greetings of consoles, in lower case. They come before any
+    /// The words in the paths of HTTP requests and in the greetings and prompts of consoles, in lower case. They come before any
     /// login, or are the same for all users.
     pub(super) fixed_words: HashSet<Vec<u8>>,
     /// Whether a recording has texts in which a client looks for words.
@@ -331,7 +333,7 @@ impl PrivacySurvey {
                 ValueFate::Left
             }
         } else if found.kind == PrivateKind::User && self.fixed_words.contains(text.as_bytes()) {
-            doubt("also in a path or a greeting, where it does not log in", DeviceNeed::Possible)
+            doubt("also in a path, a greeting or a prompt, where it does not log in", DeviceNeed::Possible)
         } else if found.kind == PrivateKind::Name && self.has_dialogues && is_camel_case(word) {
             doubt("written like a name in the protocol", DeviceNeed::Possible)
         } else {

@@ -7,10 +7,11 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use fencelab_secrets::terms::is_term;
+
 use super::kind::{PrivateKind, PrivateValue, byte_orders};
 use super::needles::{MatchRule, NeedleSet, SearchNeedle};
 use super::vocabulary::is_distinctive;
-use super::words::is_term;
 
 /// The networks of RFC 5737.
 const DOCUMENTATION: [[u8; 3]; 3] = [[192, 0, 2], [198, 51, 100], [203, 0, 113]];

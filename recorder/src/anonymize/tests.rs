@@ -258,6 +258,26 @@ fn the_addresses_in_the_indexes_of_bridges_and_vendors_are_replaced() {
 }
 
 #[test]
+fn a_public_address_is_replaced_in_any_form_and_a_netmask_stays() {
+    let (events, _) = cleaned(walk(json!([
+        ["1.3.6.1.4.1.9999.1.0", "ip", "131.188.40.189"],
+        ["1.3.6.1.4.1.9999.2.0", "ip", "255.255.255.0"],
+        ["1.3.6.1.4.1.9999.3.0", "string", "version 131.188.40.190"],
+        ["1.3.6.1.4.1.9999.4.0", "hex", "83bc28bf"],
+        ["1.3.6.1.4.1.9999.5.1.2.131.188.40.192", "integer", 1],
+    ])));
+    let text = body(&events[0]).to_string();
+    assert!(!text.contains("131.188") && !text.contains("83bc") && text.contains("255.255.255.0"), "{text}");
+}
+
+#[test]
+fn a_user_whose_name_is_the_prompt_is_a_question() {
+    let lines = [(Side::Device, "User Name : "), (Side::Agent, "walnut\r"), (Side::Device, "\r\nwalnut>")];
+
+    assert_eq!(questions(lines.map(|(side, text)| say(side, text)).into()), ["walnut"]);
+}
+
+#[test]
 fn rooms_telephone_numbers_and_coordinates_are_replaced_although_their_numbers_are_small() {
     let place = json!({"PostalAddress": {"Room": "4.117"}, "Rack": "R14", "PhoneNumber": "4471"});
     let crawl = cleaned_crawl(json!({"/redfish/v1/Chassis/1": place}), PrivacySurvey::default()).to_string();

@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use fencelab_base::hex;
+use fencelab_secrets::terms::words;
 use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
 use regex::bytes::{Captures, Regex};
 use serde_json::Value;
@@ -15,7 +16,7 @@ use super::kind::PrivateValue;
 use super::named::is_name_of_pair;
 use super::shapes::pattern;
 use super::vocabulary::{is_common_bytes, is_numbered_by_owner, is_ordinary};
-use super::words::{AcceptedWords, words};
+use super::words::AcceptedWords;
 use super::{escapes, ipmi, snmp, streams};
 
 /// A value with this many words is a sentence, which is replaced as a whole.

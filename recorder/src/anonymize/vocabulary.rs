@@ -4,29 +4,10 @@ use std::collections::HashSet;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
+use fencelab_secrets::terms::ORDINARY;
 use regex::bytes::Regex;
 
 use super::shapes::pattern;
-
-/// Words of factory settings, of states and of the protocols. Replacing one would hide nothing, and change what clients read.
-pub(super) const ORDINARY: &str = "aa ab above absent ac access account accounts action actions active adapter address admin administrator \
-    agent alarm alert all amps and anonymous any apc applicable asset at auto available ba bank base baseboard bay bb be begin \
-    below bios blade bmc board boot branch breaker by cancel card certificate channel chassis circuit cli close closed cmm cold \
-    com command computer config configuration console contact control controller cord cpu critical current cycle data dc default \
-    defined delay delayed description device devices disable disabled domain down drac embedded empty enable enabled enclosure \
-    end energy error eth ethernet event exit failed false fan fc feed fence fencelab fencing filled firmware for force from gauge \
-    get graceful group guest hardware health help here hex high host hostname http https humidity hz id idle idrac ilo immediate \
-    imm in index info inlet input integer interface internal ip ipmi ipv is json kw kwh lab label lan line link list lo load loads \
-    local localdomain localhost location lock locked log login logout loopback low machine main management manager manufacturer \
-    mark master max menu min model module monitor na name net network new nic no node nodes none normal not note null number oem \
-    of off oid ok on open operator outlet outlets output panel password pdu pending phase plug plugs port ports power powered \
-    present primary private product ps psu public quit rack read readonly ready reboot receptacle redfish relay removed reserved \
-    reset response restart root running secondary self sensor serial server service services session sessions set settings show \
-    shut shutdown slot snmp socket source specified srv ssh standby start state status stop stopped storage string super supply \
-    support switch switched sys system systems tag telnet temp temperature test text the threshold to total tower true type \
-    unassigned unavailable undefined unit unknown unnamed unset unspecified unused up ups usb user userid username users va value \
-    version virtual vm voltage volts walk warm warning watts web with write xcc yes bulk counter inform next opaque report \
-    ticks trap";
 
 /// The domains of standards and of examples.
 const PUBLIC_DOMAINS: &str = "dmtf.org w3.org xmlsoap.org oasis-open.org json-schema.org odata.org snia.org ietf.org iana.org \

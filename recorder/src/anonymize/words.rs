@@ -1,23 +1,14 @@
-//! Splits a text into words, and tells which of them are understood.
-//!
-//! A word is understood if it consists of the terms in `words.txt` and of small numbers, or if it was accepted. That list has
-//! the terms of devices and protocols. It is no dictionary, because people name their machines with everyday words.
+//! Tells which words of a text are understood: those that consist of terms and small numbers, or that were accepted.
 
 use std::collections::HashSet;
 use std::ops::Range;
-use std::sync::LazyLock;
+
+use fencelab_secrets::terms::{WordKind, is_term, judge, words};
 
 use super::kind::PrivateValue;
-use super::vocabulary::ORDINARY;
 
-/// A number with more digits may be a serial number, a PIN or a telephone number.
-const MOST_DIGITS: usize = 5;
-/// A longer mixture of letters and digits may be a serial number or a password.
-const LONGEST_CODE: usize = 5;
 /// This many codes in a row, as in `AB12-CD34-EF56`, may be a key or a password.
 const CODES_OF_A_KEY: usize = 3;
-/// The most parts of a word in camel case that can make up one term, as `P`, `C` and `Ie` nearly do.
-const MOST_PARTS: usize = 3;
 
 /// The words and values that may be published although they are no terms.
 #[derive(Clone, Debug, Default)]
@@ -103,138 +94,10 @@ impl AcceptedWords {
     }
 }
 
-/// Returns the places of the runs of letters and digits. A byte that is no UTF-8 counts as a letter of another encoding.
-pub(super) fn words(text: &[u8]) -> Vec<Range<usize>> {
-    let mut words: Vec<Range<usize>> = Vec::new();
-    let mut add = |letter: Range<usize>| match words.last_mut() {
-        Some(word) if word.end == letter.start => word.end = letter.end,
-        _ => words.push(letter),
-    };
-    let mut start = 0;
-    for chunk in text.utf8_chunks() {
-        for (at, letter) in chunk.valid().char_indices().filter(|(_, sign)| sign.is_alphanumeric()) {
-            add(start + at..start + at + letter.len_utf8());
-        }
-        start += chunk.valid().len();
-        if !chunk.invalid().is_empty() {
-            add(start..start + chunk.invalid().len());
-            start += chunk.invalid().len();
-        }
-    }
-    words
-}
-
 /// Returns whether all words of a text are understood without having been accepted.
 #[must_use]
 pub fn is_understood(text: &str) -> bool {
     AcceptedWords::default().unknown_words(text.as_bytes()).is_empty()
-}
-
-/// Returns whether a word is a term, or a regular form of one.
-pub(super) fn is_term(word: &[u8]) -> bool {
-    static TERMS: LazyLock<HashSet<&[u8]>> = LazyLock::new(|| {
-        let lists = [include_str!("words.txt"), ORDINARY];
-        lists.into_iter().flat_map(str::split_ascii_whitespace).map(str::as_bytes).collect()
-    });
-    let word = word.to_ascii_lowercase();
-    let has_stem = |(ending, stem_ending): &(&str, &str)| {
-        let stem = word.strip_suffix(ending.as_bytes()).map(|stem| [stem, stem_ending.as_bytes()].concat());
-        stem.is_some_and(|stem| stem.len() >= 3 && TERMS.contains(&stem[..]))
-    };
-    // Each pair is an ending and what takes its place in the stem, as in `entries` and `entry`.
-    let endings = [("s", ""), ("es", ""), ("ies", "y"), ("ed", ""), ("ed", "e"), ("ing", ""), ("ing", "e")];
-    TERMS.contains(&word[..]) || endings.iter().any(has_stem)
-}
-
-/// What a word is made of.
-enum WordKind {
-    /// Terms and small numbers.
-    Plain,
-    /// A few letters and digits, such as `B7`, which say nothing by themselves.
-    Code,
-    Unknown,
-}
-
-/// Splits a word into numbers, terms and initials, and judges it by their proportions.
-///
-/// Initials are one or two letters that are no term. `Outlet12B` has a term, a number and an initial.
-fn judge(word: &[u8]) -> WordKind {
-    let is_repeated = word.iter().all(|byte| byte.eq_ignore_ascii_case(&word[0]));
-    let is_hex_number = matches!(word, [b'0', b'x', digits @ ..] if digits.len() <= 8 && digits.iter().all(u8::is_ascii_hexdigit));
-    if word.len() == 1 || word.is_ascii() && is_repeated || is_hex_number {
-        return WordKind::Plain;
-    } else if !word.is_ascii() {
-        return WordKind::Unknown;
-    }
-    let mut digits = 0;
-    let mut numbers = 0;
-    let mut initials = 0;
-    let mut letters_in_terms = 0;
-    for run in word.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()) {
-        if run[0].is_ascii_digit() {
-            // A small number stays small if it is padded with zeros.
-            let significant = run.iter().skip_while(|digit| **digit == b'0').count();
-            digits += if significant <= 3 { significant } else { run.len() };
-            numbers += 1;
-            continue;
-        }
-        let borders = camel_case_borders(run);
-        // Take the longest run of parts that is a term. Any other part must be short, and counts as initials.
-        let mut at = 0;
-        while at + 1 < borders.len() {
-            let part = |end: usize| &run[borders[at]..borders[end]];
-            let mut ends = (at + 1..borders.len()).take(MOST_PARTS).rev();
-            let term = ends.find(|end| is_spelled_like_a_term(part(*end)) && is_term(part(*end)));
-            match term {
-                Some(end) => letters_in_terms += part(end).len(),
-                None if part(at + 1).len() <= 2 => initials += 1,
-                None => return WordKind::Unknown,
-            }
-            at = term.unwrap_or(at + 1);
-        }
-    }
-    let is_number = initials == 0 && letters_in_terms == 0;
-    // A random word may have a short term by chance, but it has many other pieces around it.
-    let pieces = initials + numbers;
-    let has_few_pieces = match letters_in_terms {
-        // Without a term, only a number or a short code passes.
-        0 => is_number || word.len() <= 3 || word.len() <= LONGEST_CODE && initials == 1,
-        // With one other piece, terms must be half of the word. With more, they must be two thirds of it.
-        _ if pieces <= 1 => letters_in_terms * 2 >= word.len(),
-        _ => pieces * 2 <= letters_in_terms && letters_in_terms * 3 >= word.len() * 2,
-    };
-    let digits_max = if is_number { MOST_DIGITS } else { MOST_DIGITS - 1 };
-    if !has_few_pieces || digits > digits_max {
-        WordKind::Unknown
-    } else if is_number || letters_in_terms > 0 || is_term(word) {
-        WordKind::Plain
-    } else {
-        WordKind::Code
-    }
-}
-
-/// Returns whether letters have the length and the capitals of a term, as `Port`, `NVMe` and `iLO` have and `pOrT` has not.
-fn is_spelled_like_a_term(letters: &[u8]) -> bool {
-    let has_no = |letters: &[u8], class: fn(&u8) -> bool| !letters.iter().any(class);
-    match letters {
-        [_, _, _, _, _, ..] => true,
-        [_, _, _, ..] => {
-            has_no(&letters[1..], u8::is_ascii_uppercase)
-                || has_no(&letters[1..], u8::is_ascii_lowercase)
-                || has_no(&letters[..letters.len() - 1], u8::is_ascii_lowercase)
-        }
-        _ => false,
-    }
-}
-
-/// Returns where the parts of `MaxPDULoad` begin, and where the last one ends.
-fn camel_case_borders(letters: &[u8]) -> Vec<usize> {
-    let begins_part = |at: &usize| {
-        letters[*at].is_ascii_uppercase()
-            && (letters[at - 1].is_ascii_lowercase()
-                || letters.get(at + 1).is_some_and(u8::is_ascii_lowercase))
-    };
-    [0].into_iter().chain((1..letters.len()).filter(begins_part)).chain([letters.len()]).collect()
 }
 
 #[cfg(test)]
@@ -249,7 +112,7 @@ mod tests {
         for text in [section("## 2.", "### 6.9"), section("### 6.11", "## 7.")] {
             let lines = text.lines().filter(|line| line.starts_with('|'));
             for name in lines.flat_map(|line| line.split('`').skip(1).step_by(2)) {
-                assert!(is_understood(name), "add the words of {name} to words.txt");
+                assert!(is_understood(name), "add the words of {name} to terms.txt");
             }
         }
     }

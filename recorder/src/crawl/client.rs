@@ -1,5 +1,6 @@
 //! The HTTP client of a crawl. It has one connection to one device, and asks for one thing at a time.
 
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use serde_json::{Value, json};
 use super::CrawlSettings;
 use super::queue::own_address;
 use crate::import::mockup::address::{self, ROOT};
+use crate::proxy::{CheckedLink, DeviceAddress};
 
 /// How long a device may take to accept a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
@@ -229,15 +231,25 @@ impl<'a> ServiceClient<'a> {
         {
             return Ok(response);
         }
-        let transport = if self.settings.is_tls {
-            StreamTransport::Tls { is_checked: false }
+        let stream = self.connect()?;
+        self.exchange_on(stream, &request)?
+            .ok_or_else(|| ReadError::Unanswered("the device closed the connection".to_owned()))
+    }
+
+    fn connect(&mut self) -> Result<Box<dyn StreamLink>, LinkError> {
+        let CrawlSettings { target, address, is_tls, authorities, .. } = self.settings;
+        let now = self.world.now();
+        if let (true, Some(authorities), Some(address)) = (is_tls, authorities, address) {
+            let name = target.host.parse::<IpAddr>().is_err().then(|| target.host.clone());
+            let device = DeviceAddress { name, ..SocketAddr::new(*address, target.port).into() };
+            return Ok(Box::new(CheckedLink::open(&device, authorities, now)?));
+        }
+        let transport = if *is_tls {
+            StreamTransport::Tls { is_checked: authorities.is_some() }
         } else {
             StreamTransport::Tcp
         };
-        let until = self.world.now() + CONNECT_TIME;
-        let stream = self.world.stream(&self.settings.target, &transport, until)?;
-        self.exchange_on(stream, &request)?
-            .ok_or_else(|| ReadError::Unanswered("the device closed the connection".to_owned()))
+        self.world.stream(target, &transport, now + CONNECT_TIME)
     }
 
     /// Sends a request and reads its answer. The connection is kept for the next request if the device leaves it open.

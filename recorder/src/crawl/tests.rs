@@ -81,6 +81,7 @@ impl ScriptedService {
         let mut world = MemoryWorld::new(1);
         world.route("bmc", 443, service.clone());
         let settings = CrawlSettings {
+            authorities: None,
             target: LinkTarget::new("bmc", 443),
             address: None,
             is_tls: true,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_secrets::inline::InlinePasswords;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::TurnBuilder;
@@ -12,7 +13,6 @@ use serde_json::Value;
 
 use super::StreamEvent;
 use super::echo::{EchoDetector, EchoStep, unechoed_note};
-use crate::inline_passwords::InlinePasswords;
 use crate::link::console::StreamCarrier;
 
 /// The state of one stream: its unfinished turn, telnet options and echo detection.
@@ -122,7 +122,14 @@ impl StreamState {
             events = self.settle();
             self.turns.expect_secret();
         }
-        let steps = match self.inline_passwords.find_password(side, text) {
+        let password = match side {
+            Side::Agent => self.inline_passwords.find_password(text),
+            Side::Device => {
+                self.inline_passwords.note_answer(text);
+                None
+            }
+        };
+        let steps = match password {
             Some(secret) => {
                 let (before, rest) = text.split_at(secret.start);
                 let (secret, after) = rest.split_at(secret.len());

@@ -1,6 +1,6 @@
-//! Holds back the requests that the recorder cannot decrypt, so that no plug is switched for an unreadable transcript.
+//! Finds the requests that the recorder cannot decrypt, before they reach the device.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use fencelab_base::sync::lock;
@@ -14,29 +14,52 @@ const LOGIN_DATAGRAMS_MAX: usize = 256;
 /// The datagrams of one client, up to its first request in a session.
 type LoginDatagrams = Vec<(Direction, Vec<u8>)>;
 
-/// A check of each client's login. After the first request that cannot be decrypted, nothing more is relayed.
+/// Logins that become known while a recording runs. Each new client is tried with those that are known by then.
+pub type LateLogins<T> = Arc<Mutex<Vec<T>>>;
+
+/// What becomes of a datagram.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Admission {
+    /// It is relayed and recorded.
+    Recorded,
+    /// It is relayed unchanged, and so is all that its client sends and gets later. None of that is stored.
+    Unrecorded,
+    /// It is dropped, and so is everything after it.
+    HeldBack,
+}
+
+/// The owner of a [`LoginGate`], who knows how far the job has got.
+pub trait GateOwner: Send + Sync {
+    /// Takes note of a client's first request that could be read.
+    fn note_request(&self);
+
+    /// Decides about a request that cannot be decrypted.
+    fn admit_unreadable(&self) -> Admission;
+}
+
+/// A check of each client's login.
 pub struct LoginGate {
-    on_close: Box<dyn Fn() + Send + Sync>,
+    owner: Arc<dyn GateOwner>,
     state: Mutex<GateState>,
 }
 
 #[derive(Default)]
 struct GateState {
-    /// Why the gate has closed.
-    refusal: Option<String>,
+    /// Why the first unreadable request could not be read, and what became of it.
+    unreadable: Option<(String, Admission)>,
     /// The first login that led to an encrypted request which could be read.
     encrypted_login: Option<LoginDatagrams>,
 }
 
 impl LoginGate {
-    /// Creates an open gate, which calls `on_close` when it holds a request back.
-    pub fn new(on_close: impl Fn() + Send + Sync + 'static) -> Arc<Self> {
-        Arc::new(Self { on_close: Box::new(on_close), state: Mutex::default() })
+    /// Creates an open gate.
+    pub fn new(owner: Arc<dyn GateOwner>) -> Arc<Self> {
+        Arc::new(Self { owner, state: Mutex::default() })
     }
 
-    /// Returns why a request was held back, if one was.
-    pub fn refusal(&self) -> Option<String> {
-        lock(&self.state).refusal.clone()
+    /// Returns why a request could not be read and what became of it, if there was such a request.
+    pub fn unreadable(&self) -> Option<(String, Admission)> {
+        lock(&self.state).unreadable.clone()
     }
 
     /// Returns whether the credentials of `link` decrypt the traffic, or `None` if nothing was encrypted.
@@ -58,6 +81,7 @@ pub(crate) struct Gatekeeper {
     /// The clients that are logging in. A client leaves with its first request, so later ones cost nothing.
     logins: BTreeMap<u64, (Box<dyn Tap>, LoginDatagrams)>,
     last_client: u64,
+    unrecorded: BTreeSet<u64>,
     is_closed: bool,
 }
 
@@ -65,36 +89,45 @@ impl Gatekeeper {
     pub(crate) fn new(settings: &DatagramSettings) -> Option<Self> {
         let gate = Arc::clone(settings.gate.as_ref()?);
         let (settings, new_tap) = (settings.clone(), settings.taps());
-        Some(Self { gate, settings, new_tap, logins: BTreeMap::new(), last_client: 0, is_closed: false })
+        let (logins, unrecorded) = Default::default();
+        Some(Self { gate, settings, new_tap, logins, last_client: 0, unrecorded, is_closed: false })
     }
 
-    /// Returns whether a datagram may be relayed. Clients are numbered from 1 in their order of arrival.
-    pub(crate) fn admits(&mut self, client: u64, direction: Direction, datagram: &[u8]) -> bool {
+    /// Decides about a datagram. Clients are numbered from 1 in their order of arrival.
+    pub(crate) fn admit(&mut self, client: u64, direction: Direction, datagram: &[u8]) -> Admission {
+        if self.is_closed {
+            return Admission::HeldBack;
+        }
+        if self.unrecorded.contains(&client) {
+            return Admission::Unrecorded;
+        }
         if client > self.last_client {
             self.last_client = client;
             self.logins.insert(client, ((self.new_tap)(), Vec::new()));
         }
-        let Some((tap, datagrams)) = self.logins.get_mut(&client).filter(|_| !self.is_closed) else {
-            return !self.is_closed;
-        };
+        let Some((tap, datagrams)) = self.logins.get_mut(&client) else { return Admission::Recorded };
         let events = tap.observe(direction, datagram);
         datagrams.push((direction, datagram.to_vec()));
         let is_encrypted = direction == Direction::ToDevice && self.settings.protocol().needs_keys(datagram);
 
         if let Some(why) = events.iter().find_map(reason_if_opaque).filter(|_| is_encrypted) {
-            self.is_closed = true;
-            lock(&self.gate.state).refusal = Some(why.to_owned());
-            (self.gate.on_close)();
-            return false;
+            let admission = self.gate.owner.admit_unreadable();
+            lock(&self.gate.state).unreadable.get_or_insert((why.to_owned(), admission));
+            self.is_closed = admission == Admission::HeldBack;
+            self.unrecorded.insert(client);
+            return admission;
         }
         let has_request = events.iter().any(is_request);
+        if has_request {
+            self.gate.owner.note_request();
+        }
         if has_request && is_encrypted {
             lock(&self.gate.state).encrypted_login.get_or_insert_with(|| datagrams.clone());
         }
         if has_request || datagrams.len() >= LOGIN_DATAGRAMS_MAX {
             self.logins.remove(&client);
         }
-        true
+        Admission::Recorded
     }
 }
 

@@ -1,5 +1,6 @@
 //! IPMI over LAN: IPMI 1.5 sessions and RMCP+.
 
+use fencelab_base::sync::lock;
 use fencelab_transcript::RecordedBytes;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_wire::ipmi::asf::AsfMessage;
@@ -8,7 +9,9 @@ use fencelab_wire::ipmi::{LanMessage, rmcp, rmcpplus, session};
 use fencelab_wire::tap::Direction;
 use serde_json::Value;
 
-use super::{DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory};
+use super::{
+    DatagramProtocol, DatagramSettings, DeviceLink, LateLogins, RecordedProtocol, SessionContext, TapFactory,
+};
 
 // The offsets of the fields that come before any encryption: RMCP's header, then that of ASF or of an IPMI session.
 const CLASS_OFFSET: usize = 3;
@@ -35,11 +38,14 @@ pub struct IpmiOverLan;
 
 /// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
 pub fn link(credentials: Vec<IpmiCredential>) -> DeviceLink {
-    link_with_guesses(credentials, Vec::new())
+    link_with_guesses(credentials, LateLogins::default())
 }
 
 /// Like [`link`], and also tries `guesses` at each login. Most of them are ordinary words, so they are not masked.
-pub fn link_with_guesses(mut credentials: Vec<IpmiCredential>, guesses: Vec<IpmiCredential>) -> DeviceLink {
+pub fn link_with_guesses(
+    credentials: Vec<IpmiCredential>,
+    guesses: LateLogins<IpmiCredential>,
+) -> DeviceLink {
     let secrets = credentials.iter().fold(SecretScan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
         match &credential.kg {
@@ -47,10 +53,9 @@ pub fn link_with_guesses(mut credentials: Vec<IpmiCredential>, guesses: Vec<Ipmi
             None => scan,
         }
     });
-    credentials.extend(guesses);
     let taps = move || -> TapFactory {
-        let credentials = credentials.clone();
-        Box::new(move || Box::new(Tap::new(credentials.clone())))
+        let (credentials, guesses) = (credentials.clone(), guesses.clone());
+        Box::new(move || Box::new(Tap::new([&credentials[..], &lock(&guesses)].concat())))
     };
     DeviceLink::from_datagrams(DatagramSettings::new(&IpmiOverLan, taps), secrets)
 }

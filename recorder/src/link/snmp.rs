@@ -16,7 +16,9 @@ use serde_json::Value;
 
 use super::arcs::{self, OidSecret};
 use super::datagrams::BodyMasker;
-use super::{DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory};
+use super::{
+    DatagramProtocol, DatagramSettings, DeviceLink, LateLogins, RecordedProtocol, SessionContext, TapFactory,
+};
 
 /// The name of an SNMP body in a transcript (FORMAT.md, 6.5).
 pub const BODY: &str = "snmp";
@@ -46,24 +48,36 @@ pub struct SnmpOverUdp;
 /// Returns a link with these communities and users. With a user's passphrases, encrypted messages are
 /// recorded in plain text.
 pub fn link(credentials: Vec<SnmpCredential>) -> DeviceLink {
+    link_with_late_logins(credentials, LateLogins::default())
+}
+
+/// Like [`link`], and first tries the logins that are `late` for each client. They are not masked.
+pub fn link_with_late_logins(
+    credentials: Vec<SnmpCredential>,
+    late: LateLogins<SnmpCredential>,
+) -> DeviceLink {
     let named = named_secrets(&credentials);
     let secrets =
         named.iter().fold(SecretScan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
-    DeviceLink::from_datagrams(datagrams(credentials), secrets)
+    DeviceLink::from_datagrams(datagrams_with(credentials, late), secrets)
 }
 
 /// Returns the datagram settings for these communities and users.
 pub fn datagrams(credentials: Vec<SnmpCredential>) -> DatagramSettings {
+    datagrams_with(credentials, LateLogins::default())
+}
+
+fn datagrams_with(credentials: Vec<SnmpCredential>, late: LateLogins<SnmpCredential>) -> DatagramSettings {
     let named = named_secrets(&credentials);
     let arcs: Vec<OidSecret> =
         named.iter().filter_map(|(name, secret)| OidSecret::new(name, secret.expose())).collect();
     let clean =
         (!arcs.is_empty()).then(|| -> Arc<BodyMasker> { Arc::new(move |body| arcs::mask(&arcs, body)) });
     let taps = move || -> TapFactory {
-        let credentials = credentials.clone();
+        let (credentials, late) = (credentials.clone(), late.clone());
         let seen_secrets = Arc::default();
         Box::new(move || {
-            let tap = Tap::new(credentials.clone());
+            let tap = Tap::new([&lock(&late)[..], &credentials].concat());
             Box::new(RecordingTap { tap, seen_secrets: Arc::clone(&seen_secrets) })
         })
     };

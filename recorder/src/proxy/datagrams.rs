@@ -10,7 +10,7 @@ use fencelab_wire::tap::Direction;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::{ProxyLimits, RelayMessage, WriterQueue};
-use crate::link::Gatekeeper;
+use crate::link::{Admission, Gatekeeper};
 
 /// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
@@ -92,12 +92,14 @@ impl DatagramRelay {
         let (Some(client), Some(datagram)) = (self.clients.get_mut(client), self.buffer.get(..length)) else {
             return PollOutcome::Something;
         };
+        let mut admission = Admission::Recorded;
         if let Some(gate) = &mut self.gate {
-            if !gate.admits(client.number, Direction::ToDevice, datagram) {
-                return PollOutcome::Something;
-            }
+            admission = gate.admit(client.number, Direction::ToDevice, datagram);
             // The time that the gate has taken is not the device's.
             at = Instant::now();
+        }
+        if admission == Admission::HeldBack {
+            return PollOutcome::Something;
         }
         // The device may be down and come back. The client sees silence, as it would without the proxy.
         if let Err(error) = client.upstream.send(datagram) {
@@ -106,7 +108,9 @@ impl DatagramRelay {
         client.last_active = at;
         let client = client.number;
         let direction = Direction::ToDevice;
-        self.to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+        if admission == Admission::Recorded {
+            self.to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+        }
         PollOutcome::Something
     }
 
@@ -205,11 +209,10 @@ fn pass_to_client(
     client.last_active = at;
     let client = client.number;
     let direction = Direction::FromDevice;
-    if let Some(gate) = gate {
-        // The gate follows the answers too, but holds back only requests.
-        gate.admits(client, direction, datagram);
+    // The gate follows the answers too, but holds back only requests.
+    if gate.as_mut().is_none_or(|gate| gate.admit(client, direction, datagram) != Admission::Unrecorded) {
+        to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
     }
-    to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
     PollOutcome::Something
 }
 

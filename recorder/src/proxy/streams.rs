@@ -1,5 +1,6 @@
 //! Relays streams. Each client gets a task and its own connection to the device.
 
+mod ahead;
 mod http;
 mod recording;
 mod relay;
@@ -9,7 +10,7 @@ mod web_proxy;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencelab_transcript::Map;
 use tokio::net::TcpStream;
@@ -17,6 +18,8 @@ use tokio::runtime::{Builder, Runtime};
 
 pub(super) use recording::{ClientGuard, ConnectedClients, ReporterFactory, StreamReporter};
 
+pub use self::ahead::{DeviceReach, EarlyConnections, SilentDevice};
+pub(crate) use self::tls::checked::CheckedLink;
 use super::DeviceAddress;
 use crate::link::StreamSettings;
 use crate::link::console::StreamCarrier;
@@ -31,7 +34,7 @@ pub(super) fn start(
     listener: TcpListener,
     device: DeviceAddress,
     link: &StreamSettings,
-    reporters: ReporterFactory,
+    (reporters, early): (ReporterFactory, EarlyConnections),
 ) -> io::Result<(SocketAddr, Runtime)> {
     if matches!(link.carrier, StreamCarrier::Serial(_)) {
         return Err(io::Error::new(
@@ -50,7 +53,7 @@ pub(super) fn start(
         let _guard = runtime.enter();
         tokio::net::TcpListener::from_std(listener)?
     };
-    runtime.spawn(accept(listener, device, link.clone(), reporters));
+    runtime.spawn(accept(listener, device, link.clone(), (reporters, early)));
     Ok((address, runtime))
 }
 
@@ -59,12 +62,12 @@ async fn accept(
     listener: tokio::net::TcpListener,
     device: DeviceAddress,
     link: StreamSettings,
-    reporters: ReporterFactory,
+    shared: (ReporterFactory, EarlyConnections),
 ) {
     loop {
         match listener.accept().await {
             Ok((client, _)) => {
-                tokio::spawn(serve(client, device.clone(), link.clone(), reporters.clone()));
+                tokio::spawn(serve(client, device.clone(), link.clone(), shared.clone()));
             }
             // Out of file descriptors, or the client has gone already: the next one may succeed.
             Err(error) => {
@@ -76,11 +79,15 @@ async fn accept(
 }
 
 /// Connects one client to the device, and relays until the end.
-async fn serve(client: TcpStream, device: DeviceAddress, link: StreamSettings, reporters: ReporterFactory) {
+async fn serve(
+    client: TcpStream,
+    device: DeviceAddress,
+    link: StreamSettings,
+    (reporters, early): (ReporterFactory, EarlyConnections),
+) {
     let _client = reporters.register_client();
-    let accepted = Instant::now();
-    let upstream = match TcpStream::connect(device.socket).await {
-        Ok(upstream) => upstream,
+    let (accepted, upstream) = match early.take().await {
+        Ok(connection) => connection,
         Err(error) => {
             // It is too late to refuse the connection, so close it at once.
             tracing::debug!("cannot reach {}: {error}", device.socket);

@@ -365,7 +365,12 @@ fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
 fn start_named(web: &'static WebProtocol, socket: SocketAddr) -> (DeviceLink, SharedFile, RecordingProxy) {
     let link = web::link(web, &[]);
     let (shared, writer) = memory_writer(&link);
-    let device = DeviceAddress { socket, name: Some("bmc.example".to_owned()), others: Vec::new() };
+    let device = DeviceAddress {
+        socket,
+        name: Some("bmc.example".to_owned()),
+        others: Vec::new(),
+        is_redirected: false,
+    };
     (link.clone(), shared, RecordingProxy::start(anywhere(), device, link, writer).unwrap())
 }
 

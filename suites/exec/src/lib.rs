@@ -2,6 +2,7 @@
 //!
 //! - An [`Agent`] is an installed program, or comes from a [`checkout`]. [`testability`] says what it needs.
 //! - It runs as a new [`process`] or from a [`warm`] interpreter, always in a [`sandbox`].
+//! - A command that works on real devices runs under an [`observer`] instead, and keeps all that it can reach.
 //! - [`lines`] follows which statements of its [`source`] it reaches.
 
 mod agent;
@@ -20,6 +21,8 @@ pub mod modules;
 pub mod namespaces;
 mod needs;
 mod observed;
+pub mod observer;
+mod observer_messages;
 pub mod origin;
 pub mod plugin;
 pub mod process;
@@ -31,7 +34,7 @@ mod script;
 mod shebang;
 pub mod source;
 pub mod source_change;
-pub mod source_mask;
+mod source_mask;
 pub mod source_report;
 pub mod stubs;
 pub mod testability;

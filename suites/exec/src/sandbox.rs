@@ -33,6 +33,7 @@ pub use self::blocked::{BlockedAttempts, OtherHost};
 pub(crate) use self::entry::has_helper;
 pub use self::entry::{NOT_STARTED_CODE, SandboxEntry, refusal, use_helper};
 use self::filtered::FilteredSandbox;
+pub(crate) use self::filtered::observing;
 pub use self::helper::run_helper;
 pub use self::layout::SandboxLayout;
 use self::namespaced::NamespacedSandbox;

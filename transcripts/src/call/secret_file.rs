@@ -4,9 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use fencelab_secrets::names::{self, NameKind};
-use fencelab_secrets::{SHORTEST, given};
-
-use super::secret_settings;
+use fencelab_secrets::{SHORTEST, given, settings};
 
 /// The placeholders for a file that holds only the password, each with what follows the password there. Not every
 /// agent takes both forms.
@@ -35,7 +33,7 @@ impl SecretFile {
         let path = expand_home(&value[prefix.len()..]);
         let subject = subject_of(name);
         let text = read_text(&path)?;
-        let mut secrets = secret_settings::find(&text);
+        let mut secrets = settings::find(&text);
 
         // Any word may happen to be the name of a file, so only what that calls a secret is one.
         let names_file = !prefix.is_empty() || subject.is_some() || value.contains(['/', '.']);
@@ -96,7 +94,7 @@ fn expand_home(path: &str) -> PathBuf {
 /// `USER:PASSWORD`, `ID=TOKEN` or `Bearer TOKEN`.
 fn parts_of(line: &str) -> impl Iterator<Item = &str> {
     let ends = [':', '=', ' ', '\t'].into_iter().filter_map(|sign| Some(line.split_once(sign)?.1));
-    let parts = [line].into_iter().chain(ends).map(secret_settings::unquote);
+    let parts = [line].into_iter().chain(ends).map(settings::unquote);
     [line].into_iter().chain(parts.filter(|part| part.len() >= SHORTEST))
 }
 

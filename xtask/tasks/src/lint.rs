@@ -15,8 +15,12 @@ use crate::tools;
 pub(crate) const PACKAGES: &[AptPackage] = &[("git", "git"), ("shellcheck", "shellcheck")];
 
 /// Build scripts compile these libraries, so they are in no target of cargo.
-const PRELOADED: [&str; 3] =
-    ["suites/exec/preload/home.rs", "suites/exec/preload/redirect.rs", "suites/drill/preload/sbd.rs"];
+const PRELOADED: [&str; 4] = [
+    "suites/exec/preload/home.rs",
+    "suites/exec/preload/observe.rs",
+    "suites/exec/preload/redirect.rs",
+    "suites/drill/preload/sbd.rs",
+];
 const EDITION: &str = "--edition=2024";
 
 pub(crate) fn format(name: &str) -> anyhow::Result<()> {
@@ -102,6 +106,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "packaging/ci",
         "lab/src/reproducer/parts",
         "lab/tests/peers/clients/power",
+        "lab/tests/peers/replay_command/observing",
         "suites/cluster/scripts",
         "suites/drill/scripts",
         "benches/compare/drill.py",

@@ -39,6 +39,7 @@ pub(crate) const LAB: &[AptPackage] = &[
     ("mount", "mount"),
     ("openssl", "openssl"),
     ("picocom", "picocom"),
+    ("ping", "iputils-ping"),
     ("pyserial-miniterm", "python3-serial"),
     ("script", "bsdutils"),
     ("ser2net", "ser2net"),

@@ -54,6 +54,11 @@ impl Device {
         self.with_face(face, |face, _| face.set_next_variables(variables));
     }
 
+    /// Notes the command that the client which connects next runs in the place of a shell, such as `sudo -S reboot`.
+    pub fn set_next_command(&mut self, face: usize, command: Option<&str>) {
+        self.with_face(face, |face, _| face.set_next_command(command));
+    }
+
     /// Connects a client that starts a shell, and may have given it a prompt in the variable `PS1`.
     pub fn connect_shell(
         &mut self,

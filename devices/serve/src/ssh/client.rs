@@ -142,7 +142,12 @@ impl SshClient {
                 ));
             }
             ExecRequest::Command(_) | ExecRequest::Shell(_) => {
-                let output = self.pump.connect_shell(self.peer, Some(&self.user), request.variables());
+                let output = self.pump.connect_shell(
+                    self.peer,
+                    Some(&self.user),
+                    request.variables(),
+                    request.command(),
+                );
                 tokio::spawn(async move {
                     writer.forward(output, OutputTarget::Output).await;
                     writer.end(Some(0)).await;
@@ -298,10 +303,10 @@ impl Handler for SshClient {
         session: &mut Session,
     ) -> Result<(), Error> {
         let line = String::from_utf8_lossy(command);
-        let request = if self.pump.takes_whole_commands() {
-            ExecRequest::Command(line.into())
-        } else {
-            ExecRequest::parse(&line)
+        let request = match ExecRequest::parse(&line) {
+            _ if self.pump.takes_whole_commands() => ExecRequest::Command(line.into()),
+            ExecRequest::Command(_) if !self.pump.takes_commands() => ExecRequest::Command(line.into()),
+            parsed => parsed,
         };
         self.open(channel, &request, session)
     }

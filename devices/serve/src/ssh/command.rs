@@ -54,6 +54,14 @@ impl ExecRequest {
         Self::Command(line)
     }
 
+    /// Returns the command, unless it is a shell.
+    pub(super) fn command(&self) -> Option<String> {
+        match self {
+            Self::Shell(_) => None,
+            Self::Command(line) => Some(line.clone()),
+        }
+    }
+
     /// Returns the variables that a shell is given.
     pub(super) fn variables(&self) -> ShellVariables {
         match self {

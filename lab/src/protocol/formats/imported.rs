@@ -5,15 +5,16 @@ use std::path::Path;
 
 use fencelab_devices::protocol::console::replay as console;
 use fencelab_recorder::import::pcap::ImportError;
-use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::review::{self, MaskingReview};
 use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::values::{OpenQuestions, ValueSorter};
 use fencelab_transcript::{Transcript, TranscriptEvent, TranscriptFile, TranscriptHeader, Writer};
 
 use super::LoadedTranscript;
 use crate::exit::{ExitKind, VerbError};
-use crate::terminal::print_notice;
-use crate::{doubtful_values, output};
+use crate::output;
+use crate::questions::Questions;
+use crate::unknown_values::{UnknownValues, print_unanswered};
 
 /// The protocols whose messages are texts, beside those of consoles.
 const OTHER_TEXT_PROTOCOLS: [&str; 3] = ["http", "https", "redfish"];
@@ -34,8 +35,8 @@ pub(crate) struct ImportedTranscript {
 }
 
 impl ImportedTranscript {
-    /// Masks the values that may be secrets. That takes the whole dialogue, so one of texts is held in memory.
-    pub(super) fn without_doubtful(self, rules: DoubtRules) -> Self {
+    /// Masks the values that may be secrets, and asks about them. That takes the whole dialogue, so one of texts is held in memory.
+    pub(super) fn without_unknown_values(self, sorter: ValueSorter) -> Self {
         let protocol = self.header.link.protocol.as_str();
         if !console::NAMES.contains(&protocol) && !OTHER_TEXT_PROTOCOLS.contains(&protocol) {
             return self;
@@ -48,10 +49,10 @@ impl ImportedTranscript {
                 transcript.events.push(event.clone());
                 Ok(())
             })?;
-            let count = doubtful_values::mask(&mut transcript, rules);
-            if count > 0 {
-                print_notice(doubtful_values::describe(count, "import again"));
-            }
+            let mut values = UnknownValues::default();
+            values.add(sorter.sort(&transcript.events));
+            values.ask(&mut Questions::of_messages(), &|| false)?;
+            values.masker().mask(&mut transcript.events);
             transcript.events.iter().try_for_each(write)
         });
         Self { events, ..self }
@@ -60,26 +61,36 @@ impl ImportedTranscript {
     /// Writes it to a file, and returns the number of its events and their review.
     pub(crate) fn save(self, path: &Path) -> Result<(usize, MaskingReview), VerbError> {
         let mut saver = output::check_saved(TranscriptFile::new(path, &self.header, self.secrets))?;
-        let written = write_all(self.events, &mut |event| output::check_saved(saver.write(event)))?;
+        let written = write_all(self.events, &path.display().to_string(), &mut |event| {
+            output::check_saved(saver.write(event))
+        })?;
         output::check_saved(saver.finish()).map(|()| written)
     }
 
     pub(crate) fn print(self) -> Result<MaskingReview, VerbError> {
         let mut writer = output::check_saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
-        let (_, review) = write_all(self.events, &mut |event| output::check_saved(writer.add(event)))?;
+        let (_, review) =
+            write_all(self.events, "FILE", &mut |event| output::check_saved(writer.add(event)))?;
         output::check_printed(writer.into_inner().flush()).map(|()| review)
     }
 }
 
-fn write_all(events: EventSource, write: EventSink<'_>) -> Result<(usize, MaskingReview), VerbError> {
+fn write_all(
+    events: EventSource,
+    file: &str,
+    write: EventSink<'_>,
+) -> Result<(usize, MaskingReview), VerbError> {
     let mut count = 0;
     let mut review = MaskingReview::default();
+    let mut questions = OpenQuestions::default();
     events(&mut |event| {
         count += 1;
+        questions.add(count + 1, event);
         // The header is line 1.
         review::add_event(&mut review, &format!("line {}", count + 1), event);
         write(event)
     })?;
+    print_unanswered(file, &questions.into_list());
     Ok((count, review))
 }
 

@@ -7,8 +7,8 @@ use fencelab_base::input::InputKind;
 use fencelab_recorder::import::marks::{ActionMarker, MarkError, StatedAction};
 use fencelab_recorder::import::{ImportKind, recognise};
 use fencelab_transcript::actions::ActionKind;
-use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::values::ValueSorter;
 
 use super::{ImportSourceArgs, ImportedTranscript, LoadedTranscript};
 use crate::exit::{ExitKind, VerbError};
@@ -35,8 +35,8 @@ pub(crate) struct MarkArgs {
     /// none, `learn` reads the state from the device's answers.
     #[arg(long, value_enum, value_delimiter = ',', requires = "action", conflicts_with = "exit")]
     state: Vec<FoundState>,
-    /// Keep this value in the transcript, although it looks like a password or a token. The device's login is always
-    /// masked.
+    /// This value is no secret, so keep it in the transcript without a question. May be repeated. The device's login is
+    /// always masked.
     #[arg(long, value_name = "VALUE", conflicts_with = "folder")]
     keep: Vec<String>,
 }
@@ -95,11 +95,14 @@ impl MarkArgs {
 
     fn import_masked(&self, source: &ImportSourceArgs) -> Result<Option<Vec<ImportedTranscript>>, VerbError> {
         let Some(imported) = super::import(source)? else { return Ok(None) };
-        let rules = DoubtRules {
-            kept: self.keep.iter().chain(&self.plug).cloned().collect(),
-            ..DoubtRules::default()
-        };
-        Ok(Some(imported.into_iter().map(|transcript| transcript.without_doubtful(rules.clone())).collect()))
+        let mut sorter = ValueSorter::default();
+        self.keep.iter().chain(&self.plug).for_each(|value| sorter.keep(value));
+        Ok(Some(
+            imported
+                .into_iter()
+                .map(|transcript| transcript.without_unknown_values(sorter.clone()))
+                .collect(),
+        ))
     }
 
     fn actions(&self) -> Result<Vec<StatedAction>, String> {

@@ -37,6 +37,7 @@ impl WireWatcher {
             socket: *addresses.iter().find(|address| contact::connect(**address).is_ok())?,
             name: server.host.parse::<IpAddr>().is_err().then(|| server.host.clone()),
             others: addresses.iter().map(SocketAddr::ip).collect(),
+            is_redirected: false,
         };
         let (protocol, variable) =
             if server.uses_tls { (&web::HTTPS, "https_proxy") } else { (&web::HTTP, "http_proxy") };

@@ -13,9 +13,9 @@ use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 use super::args::NewArgs;
 use super::certificate;
 use super::login::{Login, value_of};
-use super::questions::Questions;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
+use crate::questions::Questions;
 
 /// The options by which agents choose a plug.
 const PLUG_OPTIONS: [&str; 6] = ["plug", "port", "n", "outlet", "relay", "uuid"];

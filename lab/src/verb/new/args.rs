@@ -57,7 +57,7 @@ pub(crate) struct NewArgs {
     /// A file with the logins, as for `record`. The file is needed only for logins that are not among the agent's options.
     #[arg(long, value_name = "FILE")]
     pub(super) credentials: Option<PathBuf>,
-    /// Keep this value in the recordings, although it looks like a password or a token.
+    /// This value is no secret, so keep it in the recordings without a question. May be repeated.
     #[arg(long, value_name = "VALUE")]
     pub(super) keep: Vec<String>,
     /// End a call of the agent on the real device after this time.

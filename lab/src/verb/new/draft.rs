@@ -9,11 +9,14 @@ use fencelab_devices::{DeviceSpec, ReplayFace};
 use fencelab_suites::TRUST_VARIABLE;
 use fencelab_suites::model::stored_call;
 use fencelab_suites::{Action, shell_quote};
+use fencelab_transcript::values::open_questions;
 
 use super::agent::RealAgent;
 use super::args::NewArgs;
 use super::folder::DraftFolder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::input;
+use crate::unknown_values::print_questions;
 
 /// Learns the draft, unless the user has edited it and nothing new was recorded.
 pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
@@ -35,6 +38,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
         return Ok(());
     }
 
+    check_answers(folder)?;
     eprintln!("\nLearning the draft:");
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
     learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
@@ -81,6 +85,23 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
          repeat this command",
         folder = folder.path.display()
     );
+    Err(VerbError::new(ExitKind::Untested, words))
+}
+
+/// Fails if a recording has a mask without an answer, because no draft could tell a right request from a wrong one there.
+fn check_answers(folder: &DraftFolder) -> Result<(), VerbError> {
+    let mut questions = Vec::new();
+    for file in folder.recordings()? {
+        questions.extend(open_questions(&input::transcript(&file)?.events));
+    }
+    questions.sort_by_key(|question| question.number);
+    questions.dedup_by_key(|question| question.number);
+    if questions.is_empty() {
+        return Ok(());
+    }
+    let folder = folder.path.display().to_string();
+    print_questions(&folder, &format!("{}/*.jsonl", shell_quote(&folder)), &questions);
+    let words = "the agent was not tested yet. Answer for each masked value, and repeat this command. It will not record again";
     Err(VerbError::new(ExitKind::Untested, words))
 }
 

@@ -6,11 +6,11 @@ use fencelab_transcript::scan::{SecretScan, given};
 
 use super::agent::holds_nodes;
 use super::args::NewArgs;
-use super::questions::Questions;
 use super::scripts;
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
 use crate::exit::{ExitKind, VerbError};
+use crate::questions::Questions;
 
 /// It is short enough for IPMI 1.5, and long enough for SNMPv3.
 pub(super) const WRONG_PASSWORD: &str = "Wr0ng-4fencelab";

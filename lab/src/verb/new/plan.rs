@@ -8,9 +8,9 @@ use super::agent::RealAgent;
 use super::args::{NewArgs, parse_plug};
 use super::folder::DraftFolder;
 use super::listing::parse_state;
-use super::questions::Questions;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
+use crate::questions::Questions;
 use crate::terminal::harmless;
 
 /// The name of the plug of a device that has only one.

@@ -1,8 +1,10 @@
 //! Calls the agent once on the real device, through `fencelab record`.
 
+use std::fs::File;
 use std::io::{self, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,6 +14,7 @@ use fencelab_base::process::{GroupId, Signal};
 use fencelab_devices::Power;
 use fencelab_suites::Action;
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
+use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::agent::RealAgent;
 use super::args::NewArgs;
@@ -108,7 +111,7 @@ impl RecordedCall {
     }
 }
 
-fn unsent_marker(transcript: &Path) -> std::path::PathBuf {
+fn unsent_marker(transcript: &Path) -> PathBuf {
     transcript.with_extension("unsent")
 }
 
@@ -118,6 +121,10 @@ pub(super) struct Recorder<'a> {
     pub(super) agent: &'a RealAgent,
     signals: Arc<AtomicUsize>,
     scratch: tempfile::TempDir,
+    /// The file in memory that gets each transcript, whose unknown values must not reach the disk.
+    memory: File,
+    /// The path by which `record` opens that file.
+    handed_over: PathBuf,
 }
 
 impl<'a> Recorder<'a> {
@@ -139,7 +146,17 @@ impl<'a> Recorder<'a> {
                 }
             }
         });
-        Ok(Self { args, agent, signals, scratch: tempfile::tempdir().or_exit(ExitKind::System)? })
+        let memory = File::from(memfd_create("transcript", MemfdFlags::CLOEXEC).or_exit(ExitKind::System)?);
+        let descriptors = Path::new("/proc/self/fd").canonicalize().or_exit(ExitKind::System)?;
+        let handed_over = descriptors.join(memory.as_raw_fd().to_string());
+        Ok(Self {
+            args,
+            agent,
+            signals,
+            scratch: tempfile::tempdir().or_exit(ExitKind::System)?,
+            memory,
+            handed_over,
+        })
     }
 
     pub(super) fn is_interrupted(&self) -> bool {
@@ -157,7 +174,10 @@ impl<'a> Recorder<'a> {
             Err(error) => (String::new(), error.to_string()),
         };
 
-        let transcript = Transcript::load(&file).ok().map(with_true_protocol);
+        // A recorder that was killed has left only its file.
+        let transcript = Transcript::load(&self.handed_over).or_else(|_| Transcript::load(&file));
+        let transcript = transcript.ok().map(with_true_protocol);
+        let _ = self.memory.set_len(0);
         // There is no file if the device did not answer.
         let _ = std::fs::remove_file(&file);
         let is_unsent = std::fs::remove_file(unsent_marker(&file)).is_ok();
@@ -205,7 +225,7 @@ impl<'a> Recorder<'a> {
         }
         command.args(self.agent.authorities.iter().map(|file| format!("--trust={file}")));
         command.args(self.args.keep.iter().map(|value| format!("--keep={value}")));
-        command.arg("--unsent-marker").arg(unsent_marker(file));
+        command.arg("--unsent-marker").arg(unsent_marker(file)).arg("--hand-over").arg(&self.handed_over);
         command.arg("-o").arg(file).arg("--").args(call.command(&text));
         command.envs(self.args.test.variables()).envs(login.variables(&call, password));
 

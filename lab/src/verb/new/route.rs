@@ -13,10 +13,10 @@ use super::agent::{RealAgent, is_set};
 use super::args::NewArgs;
 use super::certificate::AUTHORITY;
 use super::login::value_of;
-use super::questions::Questions;
 use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
+use crate::questions::Questions;
 
 /// The standard ports, in the order in which they are tried.
 const PORTS: [(LinkName, u16); 8] = [

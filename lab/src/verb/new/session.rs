@@ -23,14 +23,13 @@ use super::listing::{self, Listing};
 use super::masking::CallMasker;
 use super::plan::{ONLY_PLUG, RecordingPlan, Round, describe_plug};
 use super::plug_places::PlugCommands;
-use super::questions::Questions;
 use super::recorder::{RecordedCall, Recorder, Request};
 use super::requests::{SentRequest, StatusRequests};
 use super::route::{Route, spoken_link};
 use super::watch::Watch;
-use crate::doubtful_values;
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
+use crate::questions::Questions;
 use crate::terminal::{harmless_lines, print_notice};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -115,13 +114,16 @@ fn start_masking(
     plan: &RecordingPlan,
     first_status: Option<&RecordedCall>,
 ) -> CallMasker {
-    let mut masker = CallMasker::default();
-    let source = std::fs::read(&recorder.agent.program).unwrap_or_default();
-    masker.rules.source = String::from_utf8_lossy(&source).into_owned();
-    masker.rules.kept.extend(recorder.args.keep.iter().chain(&plan.plugs).cloned());
-    masker.rules.kept.insert(recorder.args.device.clone());
+    let mut masker = CallMasker::new(&recorder.agent.program);
+    let known = recorder
+        .args
+        .keep
+        .iter()
+        .chain(&plan.plugs)
+        .chain([&recorder.args.device, &recorder.agent.login.user]);
+    known.for_each(|value| masker.sorter.keep(value));
     if let Some(transcript) = first_status.and_then(|status| status.transcript.as_ref()) {
-        masker.note_call(Action::Status.name(), transcript);
+        masker.note_call(transcript);
     }
     masker
 }
@@ -425,23 +427,24 @@ impl Session<'_> {
         identity.fill_header(&mut transcript.header);
         observation.write_to(&mut transcript.header);
 
-        self.masker.note_call(call.action.name(), &transcript);
+        self.masker.note_call(&transcript);
         self.recordings.push((call.action.to_string(), transcript));
     }
 
     /// Masks the values that may be secrets in the recordings of a round, and saves them.
     fn save(&mut self, round: &str, mut recordings: Vec<(String, Transcript)>) -> Result<(), VerbError> {
         // A draft needs the ids by which the agent knows the plugs.
-        self.masker.rules.kept.extend(self.list.as_deref().map(listing::ids).unwrap_or_default());
+        let ids = self.list.as_deref().map(listing::ids).unwrap_or_default();
+        ids.iter().for_each(|id| self.masker.sorter.keep(id));
+        let mut transcripts = Vec::from_iter(recordings.iter_mut().map(|(_, transcript)| transcript));
+        self.masker
+            .mask(&mut transcripts, self.questions.as_deref_mut(), &|| self.recorder.is_interrupted())?;
 
-        for (action, transcript) in &mut recordings {
-            let count = self.masker.mask(transcript);
-            let masked =
-                (count > 0).then(|| doubtful_values::describe(count, "add --force, and record again"));
-            for line in masked.into_iter().chain(review::review_transcript(transcript).suspects_line()) {
-                if self.warnings.insert(line.clone()) {
-                    print_notice(format_args!("{action}: {line}"));
-                }
+        for (action, transcript) in &recordings {
+            if let Some(line) = review::review_transcript(transcript).suspects_line()
+                && self.warnings.insert(line.clone())
+            {
+                print_notice(format_args!("{action}: {line}"));
             }
         }
         self.folder.save_round(round, &recordings)

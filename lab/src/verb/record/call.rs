@@ -78,39 +78,32 @@ impl PendingCall {
         }
     }
 
-    /// Adds the call to the finished transcript, which shows what is no secret. The recording is valid
-    /// without it, so a failure is only a notice.
-    pub(super) fn save(self, path: &Path) {
-        if path.is_file()
-            && let Err(error) = self.try_save(path)
-        {
-            print_notice(format!("the agent's command line was not saved for `fencelab test`: {error}"));
+    /// Adds the values that are masked in the dialogue, which the header must not reveal.
+    pub(super) fn add_masked(&mut self, masked: &SecretScan) {
+        for secret in masked.secrets() {
+            self.secrets = std::mem::take(&mut self.secrets).with(&secret.name, &secret.value);
         }
     }
 
-    fn try_save(mut self, path: &Path) -> anyhow::Result<()> {
-        let mut transcript = Transcript::load(path)?;
+    /// Adds the call to the finished transcript, which shows what is no secret. The recording is valid
+    /// without it, so a failure is only a notice.
+    pub(super) fn write_to(mut self, transcript: &mut Transcript) {
         let dialogue: String = transcript.lines().skip(1).collect();
         let is_safe = self.template.hide_secrets(&self.login, &dialogue);
 
-        transcript.header.speaker = Some(ClientIdentity::new(&self.template.program));
-        self.template.write_to(&mut transcript.header);
-        draft_proof::note_agent(&self.program, &self.login, &mut transcript.header);
-        anyhow::ensure!(
-            is_safe && self.secrets.header(&transcript.header).is_empty(),
-            "the command line may contain a secret; give the login with --credentials, and pass the \
-             password in a separate option"
+        let mut header = transcript.header.clone();
+        header.speaker = Some(ClientIdentity::new(&self.template.program));
+        self.template.write_to(&mut header);
+        draft_proof::note_agent(&self.program, &self.login, &mut header);
+        if is_safe && self.secrets.header(&header).is_empty() {
+            transcript.header = header;
+            return;
+        }
+        print_notice(
+            "the agent's command line was not saved for `fencelab test`: the command line may contain a secret; give \
+             the login with --credentials, and pass the password in a separate option",
         );
-
-        save_in_place(&transcript, path)
     }
-}
-
-/// Replaces the file of a transcript, and keeps its permissions.
-pub(super) fn save_in_place(transcript: &Transcript, path: &Path) -> anyhow::Result<()> {
-    let permissions = path.metadata()?.permissions();
-    transcript.save(path)?;
-    Ok(std::fs::set_permissions(path, permissions)?)
 }
 
 /// Returns the address of a device that is not given by a name. No test could lead an agent to itself by that.
@@ -150,7 +143,7 @@ fn mark_intent(words: &[String], input: &str, intent: &CommandIntent) -> Option<
 }
 
 /// Returns the user of the credentials, which an agent without an option for it must have built in.
-fn known_user(args: &RecordArgs) -> Option<String> {
+pub(super) fn known_user(args: &RecordArgs) -> Option<String> {
     match (&args.credentials, args.link) {
         // A pipe has been read already.
         (Some(path), _) if !path.is_file() => None,

@@ -1,7 +1,8 @@
 //! Records the traffic between the nodes of a cluster on an interface.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -15,6 +16,7 @@ use serde_json::json;
 
 use super::RecordArgs;
 use super::capture_tool::{CaptureRequest, LiveCapture};
+use super::observed::ObservedSurroundings;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::author_name;
 use crate::output;
@@ -166,8 +168,8 @@ fn wait(
     signals: &mut ShutdownSignals,
 ) -> CommandResult {
     if !args.command.is_empty() {
-        let keeper = Command::new(std::env::current_exe()?);
-        return super::command::run(&args.command, Stdio::inherit(), keeper, runtime, (signals, None));
+        let surroundings = ObservedSurroundings::without_devices(args, &Arc::default())?;
+        return surroundings.run(&args.command, Stdio::inherit(), runtime);
     }
 
     let limit =

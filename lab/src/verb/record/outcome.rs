@@ -6,12 +6,24 @@ use std::process::ExitStatus;
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::proxy::RecordingSummary;
 use fencelab_recorder::run::{CommandIntent, exit_code};
+use fencelab_transcript::values::open_questions;
 use fencelab_transcript::{EventKind, MessageBody, Transcript, review};
 
-use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
 use crate::terminal::print_notice;
+use crate::unknown_values::print_unanswered;
 use crate::wire_marks;
+
+/// What a command has done besides talking to the recorder.
+#[derive(Default)]
+pub(super) struct OtherTraffic {
+    /// Whether the command's network had nothing but the recorder, so that the other hosts were only tried.
+    pub(super) is_isolated: bool,
+    pub(super) hosts: Vec<String>,
+    /// The reasons why the recording may lack a part of the job, each with what to do about it.
+    pub(super) gaps: Vec<String>,
+}
 
 /// The circumstances of a recording in which the device never answered.
 pub(super) struct EmptyRecording<'a> {
@@ -23,10 +35,8 @@ pub(super) struct EmptyRecording<'a> {
     pub(super) ended: Option<ExitStatus>,
     /// Whether the command was given the place of the recorder.
     pub(super) has_placeholders: bool,
-    /// Whether its network had nothing but the recorder.
-    pub(super) is_isolated: bool,
-    /// The hosts besides the device that it has tried to reach.
-    pub(super) other_hosts: &'a [String],
+    /// What else the command has reached or tried to reach.
+    pub(super) others: &'a OtherTraffic,
 }
 
 impl EmptyRecording<'_> {
@@ -64,11 +74,25 @@ impl EmptyRecording<'_> {
             return format!("no client connected to the recorder at {place}");
         }
 
+        let OtherTraffic { is_isolated, hosts, gaps } = self.others;
+        if !is_isolated && let Some(gap) = gaps.first() {
+            return format!("the command never connected to the recorder at {place}: {gap}");
+        }
+        if !is_isolated && !self.has_placeholders && place.address().is_some() {
+            let reached =
+                if hosts.is_empty() { String::new() } else { format!(", but to {}", hosts.join(", ")) };
+            return format!(
+                "the command never connected to {}{reached}. If its own output shows no error, set --device to the \
+                 host and port that it uses, or replace the device's address in the command with {placeholders}",
+                self.device
+            );
+        }
+
         let reason = match self.ended.and_then(exit_code) {
-            _ if !self.other_hosts.is_empty() => format!(
+            _ if !hosts.is_empty() && *is_isolated => format!(
                 "the command tried to reach {}, and never connected to the recorder at {place}; replace \
                  the device's address in the command with {placeholders}, add --host-network if that host is a service",
-                self.other_hosts.join(", ")
+                hosts.join(", ")
             ),
             Some(code) if self.has_placeholders => format!(
                 "the command exited with {code} before it connected to the recorder at {place}; see the \
@@ -79,7 +103,7 @@ impl EmptyRecording<'_> {
                  the command with {placeholders}"
             ),
         };
-        if self.is_isolated {
+        if *is_isolated {
             let device = if place.address().is_some() { "host and port" } else { "serial port" };
             return format!(
                 "{reason}, or set --device to the {device} that the command uses. The recorder sent \
@@ -87,62 +111,33 @@ impl EmptyRecording<'_> {
                  socket, check the power state"
             );
         }
-        if !self.has_placeholders && place.address().is_none() {
-            return format!(
-                "{reason}. If the command opened another serial port, it may have reached a real device, \
-                 so check the power state"
-            );
+        if self.has_placeholders {
+            return reason;
         }
-        if self.has_placeholders && place.address().is_some() {
-            return format!(
-                "{reason}. If the command ignores that address, it may have reached the device directly. \
-                 Check the power state, and record again without {placeholders}"
-            );
-        }
-        reason
+        format!(
+            "{reason}. If the command opened another serial port, it may have reached a real device, so check the power state"
+        )
     }
 }
 
-/// Fails if the command has tried other hosts, because the transcript then holds only a part of what it does.
-pub(super) fn check_complete(path: &Path, other_hosts: &[String]) -> Result<(), VerbError> {
-    if other_hosts.is_empty() {
+/// Fails if the transcript may hold only a part of what the command does.
+pub(super) fn check_complete(path: &Path, others: &OtherTraffic) -> Result<(), VerbError> {
+    if others.gaps.is_empty() {
         return Ok(());
     }
-    let words = format!(
-        "{} is incomplete: the command also tried to reach {}, which fencelab blocked. If that is a \
-         further device, record again with a --device for each. If the command needs a service \
-         such as a password vault, add --host-network",
-        path.display(),
-        other_hosts.join(", ")
-    );
-    Err(VerbError::new(ExitKind::Untested, words))
-}
-
-/// Adds to an error that the transcript exists, if it does. It shows what the command did until it was stopped.
-pub(super) fn with_kept_file(failure: VerbError, path: &Path) -> VerbError {
-    if !path.exists() {
-        return failure;
-    }
-    let words =
-        format!("{:#}, and add --force. {} contains the earlier requests", failure.error, path.display());
-    VerbError::new(failure.exit, words)
+    Err(VerbError::new(
+        ExitKind::Untested,
+        format!("{} is incomplete: {}", path.display(), others.gaps.join(". Also, ")),
+    ))
 }
 
 /// Prints what was recorded, and what is odd about it.
 pub(super) fn report(
-    path: &Path,
+    (path, transcript): (&Path, &Transcript),
     link: LinkName,
     summary: &RecordingSummary,
     intent: &CommandIntent,
-) -> Result<(), VerbError> {
-    let mut transcript = Transcript::load(path).or_exit(ExitKind::System)?;
-    let mut intent = intent.clone();
-    if wire_marks::complete(&mut transcript) {
-        super::call::save_in_place(&transcript, path).or_exit(ExitKind::System)?;
-        let marked =
-            transcript.actions().first().map(|it| (it.name().map(Into::into), it.plug().map(Into::into)));
-        (intent.action, intent.plug) = marked.unwrap_or_default();
-    }
+) {
     let unread = transcript
         .events
         .iter()
@@ -168,7 +163,7 @@ pub(super) fn report(
              prints the reasons"
         );
     }
-    review::review_transcript(&transcript).lines().iter().for_each(print_notice);
+    review::review_transcript(transcript).lines().iter().for_each(print_notice);
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
@@ -185,5 +180,5 @@ pub(super) fn report(
     } else if intent.is_unclear(!has_one_plug) {
         eprintln!("fencelab: {name} does not name a plug. If the device has more than one plug, add --plug");
     }
-    Ok(())
+    print_unanswered(&name.to_string(), &open_questions(&transcript.events));
 }

@@ -3,23 +3,30 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 
 use anyhow::Context;
 use fencelab_recorder::programs::{ProgramRecorder, RecordedSite, wrapper};
-use fencelab_recorder::run::{CommandIntent, RecordedCommand, exit_code};
+use fencelab_recorder::run::{CommandIntent, CommandResult, RecordedCommand, exit_code};
 use fencelab_serve::stand_in;
 use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{ActionMark, LinkInfo};
+use tokio::sync::Notify;
 
 use super::RecordArgs;
-use crate::client_login::CommandLiterals;
+use super::command::run_sandboxed;
+use super::file::RecordingFile;
+use super::finishing::{self, EndedRecording};
+use super::observed::ObservedSurroundings;
+use super::secrets::CommandValues;
+use crate::client_login::CommandScripts;
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::scratch;
-use crate::signals::{ShutdownSignals, runtime};
+use crate::signals::runtime;
 
 /// The logins for programs. A file that was written for the protocol of the device is accepted too.
 pub(super) const LOGINS: LoginFileFormat = LoginFileFormat {
@@ -45,19 +52,14 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
     let login = site.passwords.iter().chain(&site.secrets);
     let login = login.fold(SecretScan::new(), |scan, secret| scan.with("secret", secret));
     let call = super::call::PendingCall::new(args, &command, &login);
-    let mut writer = super::start(path, args.force, header, &secrets)?;
+    let mut sorter = CommandValues::new(args, Some(&command)).sorter;
+    site.facts.values().filter_map(|fact| fact.as_str()).for_each(|fact| sorter.keep(fact));
+    let (file, mut writer) = RecordingFile::start((args, path), header, &secrets, sorter)?;
     let (folder, mut recorder) = wrap(&programs)
         .context("cannot write the wrapper scripts for the programs")
         .or_exit(ExitKind::System)?;
-    let runtime = runtime()?;
-    let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     recorder.mark(intent.mark(ActionMark::BEGIN));
-    let mut keeper = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
-    keeper.env("PATH", stand_ins::search_path(&folder));
-    let ended = command.run(
-        |words| stand_ins::substitute(words, &folder),
-        |words, stdin| super::command::run(words, stdin, keeper, &runtime, (&mut signals, None)),
-    );
+    let ended = run_command(args, command, &folder)?;
     let exit = ended.as_ref().ok().and_then(|status| exit_code((*status)?));
     recorder.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
     let summary = recorder.finish(&site, &mut writer).or_exit(ExitKind::System)?;
@@ -72,11 +74,31 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
             format!("nothing was recorded: {why}. No transcript was written."),
         ));
     }
-    if let Some(call) = call {
-        call.save(path);
-    }
-    super::outcome::report(path, args.link, &summary, &intent)?;
+    drop(writer);
+    finishing::save_all(vec![EndedRecording { args, file, summary, call, search: None }], &intent)?;
     super::check_end(args, ended, &intent)
+}
+
+/// Runs the command with the wrappers in `folder` first on its `PATH`.
+fn run_command(
+    args: &RecordArgs,
+    command: RecordedCommand,
+    folder: &Path,
+) -> Result<CommandResult, VerbError> {
+    let (runtime, path) = (runtime()?, stand_ins::search_path(folder));
+    let fill = |words: &[String]| stand_ins::substitute(words, folder);
+    if !args.has_usual_command() {
+        let mut keeper = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
+        keeper.env("PATH", path);
+        return Ok(
+            command.run(fill, |words, stdin| run_sandboxed(words, stdin, keeper, &runtime, &Notify::new()))
+        );
+    }
+
+    let mut surroundings =
+        ObservedSurroundings::without_devices(args, &Arc::default()).or_exit(ExitKind::System)?;
+    surroundings.keeper.env("PATH", path);
+    Ok(command.run(fill, |words, stdin| surroundings.run(words, stdin, &runtime)))
 }
 
 /// Returns the real program with this path or name.
@@ -135,7 +157,12 @@ fn site(args: &RecordArgs, command: &RecordedCommand) -> Result<RecordedSite, Ve
             .collect(),
         secrets: others
             .chain(command.secrets())
-            .chain(CommandLiterals::read(command, &args.keep).secrets)
+            .chain(
+                CommandScripts::read(command)
+                    .secrets()
+                    .into_iter()
+                    .filter(|secret| !args.keep.contains(secret)),
+            )
             .collect(),
     })
 }

@@ -1,12 +1,13 @@
 //! Turns a recording of several devices into one set of options and one transcript for each.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use fencelab_recorder::redacting_writer;
 
-use super::{RecordArgs, cluster, file_name};
+use super::{RecordArgs, cluster, default_names};
 use crate::exit::{ExitKind, VerbError};
 use crate::protocol::LinkName;
 use crate::rack::RackPlace;
@@ -21,13 +22,7 @@ pub(super) fn split(args: &RecordArgs) -> Result<Vec<RecordArgs>, VerbError> {
             None => (args.link, text.as_str()),
         };
         let place = (args.devices.len() > 1).then(|| RackPlace { run: run.clone(), position });
-        devices.push(RecordArgs {
-            link,
-            device: device.to_owned(),
-            place,
-            devices: Vec::new(),
-            ..args.clone()
-        });
+        devices.push(RecordArgs { link, device: device.to_owned(), place, ..args.clone() });
     }
     Ok(devices)
 }
@@ -45,7 +40,14 @@ fn parse_link(name: &str, device: &str) -> Result<LinkName, VerbError> {
 pub(super) fn prepare_folder(devices: &[RecordArgs]) -> Result<Vec<PathBuf>, VerbError> {
     devices.iter().try_for_each(check_options)?;
     let first = &devices[0];
-    let folder = first.output.clone().unwrap_or_else(|| file_name(first).with_extension(""));
+    // Making the folder keeps another recording from choosing the same name.
+    let is_taken =
+        |name: &PathBuf| fs::create_dir(name).is_err_and(|error| error.kind() == ErrorKind::AlreadyExists);
+    let folder = first
+        .output
+        .clone()
+        .or_else(|| default_names(first, "").find(|name| !is_taken(name)))
+        .unwrap_or_default();
 
     let mut paths = Vec::new();
     for device in devices {

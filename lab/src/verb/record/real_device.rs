@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use fencelab_base::address::split_port;
 use fencelab_recorder::proxy::{DeviceAddress, ProxyLimits};
+use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter};
 use fencelab_wire::serial::Line;
 
@@ -24,7 +25,10 @@ pub(super) enum RecordedDevice {
 
 impl RecordedDevice {
     /// Returns the device that `--device` names, and the link to it.
-    pub(super) fn from_args(args: &RecordArgs) -> Result<(Self, DeviceLink), VerbError> {
+    pub(super) fn from_args(
+        args: &RecordArgs,
+        command: Option<&RecordedCommand>,
+    ) -> Result<(Self, DeviceLink), VerbError> {
         let credentials = args.credentials.as_deref();
         if args.link == LinkName::Serial {
             let (path, line) = parse_serial_port(&args.device)?;
@@ -38,7 +42,10 @@ impl RecordedDevice {
                 format!("{} has no default port; give the device as HOST:PORT", link.protocol().spelling());
             return Err(VerbError::new(ExitKind::Usage, words));
         }
-        Ok((Self::At(named(&args.device, device)), link))
+        let uses_device_port =
+            command.is_some_and(|it| !it.has_placeholder("{port}")) && args.listen.port() == 0;
+        let is_redirected = uses_device_port && !args.needs_sandbox();
+        Ok((Self::At(DeviceAddress { is_redirected, ..named(&args.device, device) }), link))
     }
 
     /// Returns the network port for the header, or `None` for a serial port.
@@ -49,23 +56,31 @@ impl RecordedDevice {
         }
     }
 
-    /// Starts the proxy in front of it.
+    /// Returns its name and its addresses.
+    pub(super) fn hosts(&self) -> Vec<String> {
+        let Self::At(DeviceAddress { socket, name, .. }) = self else { return Vec::new() };
+        name.iter().cloned().chain([socket.ip().to_string()]).collect()
+    }
+
+    /// Starts the proxy in front of it, and returns it with the address of its socket.
     pub(super) fn proxy(
         &self,
         args: &RecordArgs,
         surroundings: &mut Surroundings,
         link: DeviceLink,
         writer: RedactingWriter,
-    ) -> Result<RecordingProxy, VerbError> {
+    ) -> Result<(RecordingProxy, Option<SocketAddr>), VerbError> {
         match self {
             Self::At(address) => {
-                let (socket, shown) =
-                    surroundings.bind(&link, args, address.socket.port()).or_exit(ExitKind::Network)?;
+                let (socket, shown) = surroundings.bind(&link, args, address).or_exit(ExitKind::Network)?;
+                let local = socket.local_address().ok();
                 let proxy =
                     RecordingProxy::start_at(socket, address.clone(), link, writer, ProxyLimits::default());
-                proxy.map(|proxy| proxy.shown_at(shown))
+                proxy.map(|proxy| (proxy.shown_at(shown), local))
             }
-            Self::Port(path, _) => RecordingProxy::start_serial(path, link, writer),
+            Self::Port(path, _) => {
+                RecordingProxy::start_serial(path, link, writer).map(|proxy| (proxy, None))
+            }
         }
         .or_exit(ExitKind::Network)
     }
@@ -76,7 +91,7 @@ fn named(device: &str, socket: SocketAddr) -> DeviceAddress {
     let is_name = |host: &&str| !host.contains(':') && host.parse::<IpAddr>().is_err();
     let Some(host) = split_port(device).map(|(host, _)| host).filter(is_name) else { return socket.into() };
     let others = (host, 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip()).collect();
-    DeviceAddress { socket, name: Some(host.to_owned()), others }
+    DeviceAddress { socket, name: Some(host.to_owned()), others, is_redirected: false }
 }
 
 /// Parses a serial port such as `/dev/ttyUSB0`, `/dev/ttyUSB0,19200` or `/dev/ttyUSB0,9600,7E1`.

@@ -62,12 +62,12 @@ impl TranscriptClient {
         };
         let settings = ClientSettings {
             program: text.words.first().cloned().unwrap_or_default(),
-            shown_words: text.words.iter().map(|word| login.secrets.mask(word)).collect(),
+            shown_words: text.words.iter().map(|word| login.shown_word(word)).collect(),
             recorded_user: login.users.first().filter(|_| login.is_recorded).cloned(),
             credentials: login.credentials.clone(),
             login: login.further.clone(),
             secrets: login.secrets.clone(),
-            doubts: login.doubts.clone(),
+            values: login.values.clone(),
             real_time: real_time.map(str::to_owned),
             has_host_network,
             is_recorded_client,

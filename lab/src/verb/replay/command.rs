@@ -12,6 +12,7 @@ use fencelab_suites::model::stored_call::is_plain_name;
 use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedAction};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::MarkedAction;
+use fencelab_transcript::values::check_answered;
 
 use super::client::{CommandText, TranscriptClient};
 use super::files::FoundTranscript;
@@ -222,6 +223,7 @@ impl<'a> UserCommand<'a> {
                  --credentials FILE";
             return Err((RowResult::NotReplayed, why.to_owned()));
         }
+        check_answered(transcript).map_err(|why| (RowResult::NotReplayed, why))?;
         let route = ClientRoute::choose(self.args.listen, &self.command, link, &face);
 
         let mut text = self.text_for(transcript).map_err(|why| (RowResult::NotReplayed, why))?;

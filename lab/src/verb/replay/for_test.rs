@@ -7,6 +7,7 @@ use fencelab_learn::NamedTranscript;
 use fencelab_learn::sandbox::FIXED_HOST;
 use fencelab_suites::Action;
 use fencelab_transcript::actions::ActionKind;
+use fencelab_transcript::values::check_answered;
 
 use super::client::TranscriptClient;
 use super::command::{self, CommandArgs, UserCommand};
@@ -55,6 +56,8 @@ pub(crate) fn choose_for_test(
 
     let is_rack = found.place().is_some() || devices.len() > 1;
     let chosen = devices.into_iter().enumerate().map(|(position, device)| {
+        check_answered(&device.transcript)
+            .map_err(|why| VerbError::new(ExitKind::Untested, format!("{}: {why}", device.name)))?;
         let client = command.client(device);
         let of_device = transcripts.iter().filter(|other| !is_rack || address(other) == address(device));
         let recording = named(device);

@@ -141,7 +141,7 @@ impl RackClient {
         }
         let is_redirected = matches!(self.routes[0], ClientRoute::Redirected { .. });
         if let Some(server) = server.filter(|_| !keeps_network || is_redirected) {
-            network::avoid_proxies(&mut command, server.ip(), false);
+            network::avoid_proxies(&mut command, &server.ip().to_string(), false);
         }
         if self.uses(FaceTransport::Tls) {
             authority::trust(&mut command).or_exit(ExitKind::System)?;

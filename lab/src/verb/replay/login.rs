@@ -5,16 +5,17 @@ use std::path::Path;
 
 use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, DeviceLogin};
+use fencelab_exec::programs::find_program;
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_serve::KeyLogin;
 use fencelab_transcript::call::CallTemplate;
-use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::{SHORTEST, SecretScan};
+use fencelab_transcript::values::ValueSorter;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::Secret;
 
-use crate::client_login::{CommandLiterals, FoundLogins, LoginSource, in_options};
+use crate::client_login::{CommandScripts, FoundLogins, LoginSource, in_options};
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::{self, LAB_PASSWORD, variable};
 use crate::exit::VerbError;
@@ -36,7 +37,10 @@ pub(super) struct AcceptedLogin {
     /// How a message names the password, which it shows only if that is the published one.
     pub(super) password_name: String,
     pub(super) secrets: SecretScan,
-    pub(super) doubts: DoubtRules,
+    /// It knows the values that the recording shows.
+    pub(super) values: ValueSorter,
+    /// The values in the command's words that may be the secrets which the recording has masked.
+    unknown_arguments: SecretScan,
     /// Whether the command logs in as the recorded user, and not as the lab's.
     pub(super) is_recorded: bool,
 }
@@ -93,7 +97,11 @@ impl AcceptedLogin {
         users.retain(|user| *user != credentials.user);
         users.push(credentials.user.clone());
 
-        let (in_scripts, doubts) = CommandLiterals::read(command, &[]).masked_in(transcript);
+        let scripts = CommandScripts::read(command);
+        let (in_scripts, mut values) = (scripts.secrets(), scripts.sorter());
+        values.keep_recorded(&transcript.events);
+        values.keep(&serde_json::to_string(&transcript.header.link.extra).unwrap_or_default());
+        users.iter().for_each(|user| values.keep(user));
         let secrets = collect_secrets(command, [&own, &options]);
         let secrets = in_scripts.iter().fold(secrets, |scan, secret| scan.with("password", secret));
         let secrets = all_given
@@ -115,11 +123,28 @@ impl AcceptedLogin {
             ),
             is_recorded: keeps_login,
             secrets,
-            doubts,
+            unknown_arguments: unknown_arguments(command, &values),
+            values,
             credentials,
             users,
         }
     }
+
+    /// Returns a word of the command as a report may show it.
+    pub(super) fn shown_word(&self, word: &str) -> String {
+        self.unknown_arguments.mask_known(&self.secrets.mask(word))
+    }
+}
+
+/// Returns the unknown values among the arguments of a command. The names of files and programs are none.
+fn unknown_arguments(command: &RecordedCommand, values: &ValueSorter) -> SecretScan {
+    let is_file = |word: &&str| {
+        let name = word.rsplit(['=', '@']).next().unwrap_or(word);
+        Path::new(name).exists() || find_program(name).is_some()
+    };
+    let arguments = command.words().into_iter().skip(1).filter(|word| !is_file(word));
+    let unknown = arguments.flat_map(|word| values.unknown_in(word));
+    unknown.fold(SecretScan::new(), |scan, value| scan.with("token", value.sent))
 }
 
 /// Reads the first login of a credentials file, and then each of its communities, since a command may use several.

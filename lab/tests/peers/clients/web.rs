@@ -7,7 +7,7 @@ use fencelab_peers::run;
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
 
-fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
+fn is_learnt(id: &str, agent: &str, plugs: [&str; 2], kept: &[&str]) {
     let folder = tempfile::tempdir().unwrap();
     let fencelab = || Command::new(env!("CARGO_BIN_EXE_fencelab"));
     let args = |host: &str, port: &str, plug: &str, action: &str| {
@@ -25,7 +25,8 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
         let recording = format!("{plug}-{action}.jsonl");
         let device = format!("{}:{}", real.host(), real.port());
         let mut record = fencelab();
-        record.args(["record", "--link", "https", "--device", &device, "-o", &recording, "--", &agent]);
+        record.args(["record", "--link", "https", "--device", &device, "-o", &recording]);
+        record.args(kept.iter().map(|value| format!("--keep={value}"))).args(["--", &agent]);
         let ran = run(record.args(args("{host}", "{port}", plug, action)).current_dir(&folder));
         assert_eq!(ran.code, Some(0), "{ran:?}");
         learn.arg(recording);
@@ -45,10 +46,10 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
 
 #[test]
 fn json_with_a_session_is_learnt() {
-    is_learnt("vmware/vcenter-rest", "fence_vmware_rest", ["node1", "node2"]);
+    is_learnt("vmware/vcenter-rest", "fence_vmware_rest", ["node1", "node2"], &[]);
 }
 
 #[test]
 fn xml_with_a_password_in_the_content_is_learnt() {
-    is_learnt("cisco/ucs", "fence_cisco_ucs", ["node1", "node2"]);
+    is_learnt("cisco/ucs", "fence_cisco_ucs", ["node1", "node2"], &["nuova"]);
 }

@@ -146,7 +146,7 @@ fn one_option_gives_the_network_back_and_a_failure_names_it() {
 }
 
 #[test]
-fn a_password_script_keeps_the_network_and_a_recorded_command_gets_it_on_request() {
+fn a_password_script_and_a_recorded_command_keep_the_network() {
     let site = Site::new();
     site.fixture
         .write_program("pw", &format!("#!/bin/bash\n{}[[ $has_reached ]] && echo fencelab\n", site.calls()));
@@ -162,11 +162,7 @@ fn a_password_script_keeps_the_network_and_a_recorded_command_gets_it_on_request
 
     while site.has_heard() {}
     let record = format!("record --link http --device 127.0.0.1:{} -o x.jsonl", site.port);
-    site.fixture.run(&format!("{record} -- ./pw {{port}}")).assert_prints("--host-network");
-    assert!(!site.has_heard());
-    site.fixture
-        .run(&format!("{record} --force --host-network -- ./pw {{port}}"))
-        .assert_prints("fencelab\n");
+    site.fixture.run(&format!("{record} -- ./pw {{port}}")).assert_prints("fencelab\n");
     assert!(site.has_heard());
 }
 

@@ -7,12 +7,15 @@ use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Sshd};
 use super::{shell, with_ipmitool, with_recording};
 use crate::fixture::{Exit, Fixture, Run};
 
-/// Records a script in which `$bmc` is ipmitool with all options but the password.
+/// Sends a datagram to the port of the BMC at another address.
+const OTHER_HOST: &str = "echo off >/dev/udp/127.0.0.2/$port";
+
+/// Records a script in which `$bmc` is ipmitool with all options but the password, and `$port` is the port of the BMC.
 fn record_script(fixture: &Fixture, text: &str) -> (Run, IpmiSim) {
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let (address, user) = (sim.address, IpmiSim::LOGIN.0);
     let bmc = format!("ipmitool -I lanplus -C3 -H {} -p {} -U {user}", address.ip(), address.port());
-    fixture.write("script", format!("bmc='{bmc}'\n{text}\n"));
+    fixture.write("script", format!("bmc='{bmc}' port={}\n{text}\n", address.port()));
     (
         shell(
             fixture,
@@ -35,28 +38,58 @@ fn the_replay_looks_for_the_password_where_the_recorder_found_it() {
     shell(&fixture, "fencelab replay off.jsonl -- bash script").assert_success();
 }
 
+/// Returns a line that switches the server off with a password that no call shows.
+fn hidden_off() -> String {
+    let backwards = String::from_iter(IpmiSim::LOGIN.1.chars().rev());
+    format!("echo {backwards} | rev | $bmc -f /dev/stdin chassis power off")
+}
+
+#[test]
+fn the_login_comes_from_the_call_of_the_tool() {
+    let backwards = String::from_iter(IpmiSim::LOGIN.1.chars().rev());
+    let computed = format!("$(echo {backwards} | rev)");
+    for call in [format!("$bmc -P {computed}"), format!("IPMI_PASSWORD={computed} $bmc -E")] {
+        let fixture = Fixture::new();
+
+        let (run, sim) = record_script(&fixture, &format!("{call} chassis power off"));
+
+        run.assert_success().assert_prints("marked as `off`");
+        assert!(!sim.is_on());
+    }
+}
+
 #[test]
 fn a_command_that_cannot_be_read_is_stopped_before_it_switches() {
     let fixture = Fixture::new();
-    let backwards = String::from_iter(IpmiSim::LOGIN.1.chars().rev());
 
-    let (run, sim) = record_script(&fixture, &format!("$bmc -P $(echo {backwards} | rev) chassis power off"));
+    let (run, sim) = record_script(&fixture, &hidden_off());
 
     run.assert_exit(Exit::Refused).assert_prints("--credentials");
     assert!(sim.is_on());
 }
 
 #[test]
+fn a_job_that_has_begun_goes_on_although_it_cannot_be_read() {
+    let fixture = Fixture::new();
+
+    let (run, sim) = record_script(&fixture, &format!("{OTHER_HOST}\n{}", hidden_off()));
+
+    run.assert_exit(Exit::Refused).assert_prints("the recording lacks them");
+    assert!(!sim.is_on());
+    assert!(!fixture.read("off.jsonl").contains("\"why\""));
+}
+
+#[test]
 fn a_second_address_is_named_and_prevents_a_pass() {
     let fixture = Fixture::new();
-    let text = format!("(: >/dev/tcp/192.0.2.6/23)\n$bmc -P {} chassis power off", IpmiSim::LOGIN.1);
+    let text = format!("{OTHER_HOST}\n$bmc -P {} chassis power off", IpmiSim::LOGIN.1);
 
     let (run, _) = record_script(&fixture, &text);
 
-    run.assert_exit(Exit::Untested).assert_prints("192.0.2.6");
+    run.assert_exit(Exit::Untested).assert_prints("127.0.0.2");
     shell(&fixture, "fencelab replay off.jsonl -- bash script")
         .assert_exit(Exit::Untested)
-        .assert_prints("192.0.2.6");
+        .assert_prints("127.0.0.2");
 }
 
 #[test]
@@ -135,7 +168,9 @@ fn the_usual_idioms_of_ssh_work_in_a_script() {
             "{ssh} -M -S cm -fN; {ssh} -S cm echo one; {ssh} -S cm echo two 2>errors; ! grep refused errors"
         ),
         format!("{ssh} true --token=Tok8Finch2Lm"),
-        format!("ssh-keygen -R 127.0.0.1; {ssh} echo off; {ssh} -o ControlPath=cm -O exit"),
+        format!(
+            "touch hosts; ssh-keygen -f hosts -R 127.0.0.1; {ssh} echo off; {ssh} -o ControlPath=cm -O exit"
+        ),
     ] {
         let fixture = Fixture::new();
         fixture.copy(sshd.identity(), "key");

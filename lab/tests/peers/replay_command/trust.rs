@@ -87,6 +87,73 @@ fn ssh_reaches_only_a_device_whose_key_it_accepts() {
 }
 
 #[test]
+fn ssh_decides_by_all_its_sources_whether_it_knows_a_device() {
+    let fixture = Fixture::new();
+    let switched = fixture.path("switched");
+    let sshd = Sshd::start(&format!("ForceCommand touch {}; echo OK", switched.display()));
+    fixture.copy(sshd.identity(), "key");
+    let port = sshd.address.port();
+    let files = format!(
+        "chmod 600 key; ssh-keyscan -p {port} 127.0.0.1 >right; echo \"@cert-authority * $(ssh-keygen -yf key)\" >authority"
+    );
+    shell(&fixture, &files).assert_success();
+
+    for (options, is_reached) in [
+        (
+            format!(
+                "-o 'KnownHostsCommand=/bin/cat {}' -o StrictHostKeyChecking=yes",
+                fixture.path_text("right")
+            ),
+            true,
+        ),
+        ("-o StrictHostKeyChecking=yes".to_owned(), false),
+        ("-o StrictHostKeyChecking=accept-new".to_owned(), true),
+    ] {
+        let ssh =
+            format!("ssh -F none -i key -o UserKnownHostsFile=authority {options} -p {port} 127.0.0.1 off 3");
+
+        let run = record(&fixture, "ssh", &sshd.address.to_string(), &ssh);
+
+        assert_eq!(std::fs::remove_file(&switched).is_ok(), is_reached, "{ssh}: {}", run.text());
+    }
+}
+
+#[test]
+fn a_key_that_ssh_has_accepted_lasts_for_the_job() {
+    let (fixture, sshd) = (Fixture::new(), Sshd::start("ForceCommand echo OK"));
+    fixture.copy(sshd.identity(), "key");
+    let ssh = format!("ssh -F none -i key -o UserKnownHostsFile=known -p {} 127.0.0.1", sshd.address.port());
+    let checking = "-o StrictHostKeyChecking";
+    fixture.write(
+        "script",
+        format!("chmod 600 key; {ssh} {checking}=accept-new off && {ssh} {checking}=yes on && touch done\n"),
+    );
+
+    record(&fixture, "ssh", &sshd.address.to_string(), "sh script").assert_success();
+
+    assert!(fixture.path("done").exists());
+}
+
+#[test]
+fn a_tool_that_copies_a_list_of_keys_or_authorities_gets_the_real_one() {
+    let (fixture, sshd) = (Fixture::new(), Sshd::start("ForceCommand echo OK"));
+    make_certificates(&fixture);
+    let (_server, address) = serve(&fixture, "TLSv1_3");
+    shell(&fixture, &format!("ssh-keyscan -p {} 127.0.0.1 >known_hosts", sshd.address.port()))
+        .assert_success();
+
+    for (link, device, file) in
+        [("ssh", sshd.address.to_string(), "known_hosts"), ("https", address, "device.pem")]
+    {
+        fixture.write("script", format!("cp {file} first; cat <{file} >second\n"));
+
+        record(&fixture, link, &device, "sh script");
+
+        assert_eq!([fixture.read("first"), fixture.read("second")], [fixture.read(file), fixture.read(file)]);
+    }
+}
+
+#[test]
 fn the_agent_of_new_judges_its_device_by_its_own_known_hosts() {
     let fixture = Fixture::new();
     let asked = fixture.path("asked");
@@ -396,15 +463,19 @@ fn without_openssl_no_certificate_counts_as_trusted() {
 fn a_secret_of_a_script_is_in_no_file_and_the_replay_passes() {
     let fixture = Fixture::new();
     let (_server, address) = serve(&fixture, "plain");
-    for (setting, secret) in [
-        ("PASSWORD=walnut; X=$PASSWORD", "walnut"),
-        ("X=$(echo qT14elpaM | rev)", "Maple41Tq"),
-        ("X=a1b2c3d4e5f6a7b8c9d0e1f2a3b4", "a1b2c3d4e5f6a7b8c9d0e1f2a3b4"),
+    for (setting, secret, is_question) in [
+        ("PASSWORD=walnut; X=$PASSWORD", "walnut", false),
+        ("X=$(echo qT14elpaM | rev)", "Maple41Tq", true),
+        ("X=a1b2c3d4e5f6a7b8c9d0e1f2a3b4", "a1b2c3d4e5f6a7b8c9d0e1f2a3b4", true),
     ] {
         fixture
             .write_program("off", &format!("#!/bin/sh\n{setting}\ncurl -sf http://{address}/as/$X/off/3\n"));
 
         record(&fixture, "http", &address, "./off").assert_success();
+        assert_eq!(fixture.read("off.jsonl").contains("/as/**?1**/"), is_question, "{setting}");
+        if is_question {
+            shell(&fixture, "fencelab fmt off.jsonl --secret 1").assert_success();
+        }
         shell(&fixture, "fencelab replay off.jsonl --html r.html --json r.json -- ./off").assert_success();
 
         assert!(

@@ -1,4 +1,4 @@
-//! The main jobs work on a machine without user namespaces, and nothing starts on one without any sandbox.
+//! The main jobs work on a machine without user namespaces, and no test starts on one without any sandbox.
 
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 
@@ -168,27 +168,26 @@ fn a_tested_script_changes_no_mode_or_time_through_a_descriptor() {
 }
 
 #[test]
-fn a_client_that_drops_the_redirect_does_not_reach_the_real_device() {
+fn a_client_that_drops_the_redirect_does_not_bypass_fencelab() {
     let (fixture, command, sim) = with_ipmitool(&["off"]);
     let client = format!("env -u LD_PRELOAD {} off", command.replace("-C3", "-C3 -N1 -R1"));
 
     run(&fixture, &format!("fencelab replay off.jsonl -- {client}")).assert_never_prints("AS RECORDED.");
-    let record = format!("fencelab record --link ipmi --device {} -o again.jsonl -- {client}", sim.address);
-    run(&fixture, &record).assert_prints("{host} and {port}");
-
     assert!(sim.is_on());
+
+    // A recording is to reach the device, but not past the recorder.
+    let record = format!("fencelab record --link ipmi --device {} -o again.jsonl -- {client}", sim.address);
+    run(&fixture, &record).assert_success().assert_prints("marked as `off`");
 }
 
 #[test]
-fn without_any_sandbox_only_the_demo_starts() {
-    let (fixture, command, _) = with_ipmitool(&["off"]);
+fn without_any_sandbox_only_the_demo_and_a_recording_start() {
+    let (fixture, command, first) = with_ipmitool(&["off"]);
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let started = fixture.path_text("started");
     fixture.write_program("fence_mine", &format!("#!/bin/sh\ntouch '{started}'\n"));
 
     for call in [
-        format!("record --link ipmi --device {} -o x.jsonl -- ./fence_mine", sim.address),
-        format!("record --link ipmi --device {} -o x.jsonl -- ./fence_mine {{host}} {{port}}", sim.address),
         format!("new --link ipmi --device {} --yes -- ./fence_mine", sim.address),
         format!("replay off.jsonl -- ./fence_mine {command} off"),
         "replay off.jsonl -- ./fence_mine {host} {port}".to_owned(),
@@ -202,5 +201,8 @@ fn without_any_sandbox_only_the_demo_starts() {
         refusal.assert_success().assert_prints("apparmor_restrict_unprivileged_userns=0");
         assert!(!fixture.path("started").exists(), "{call}");
     }
+    let record =
+        format!("fencelab record --link ipmi --device {} -o x.jsonl -- {command} status", first.address);
+    Machine::Unprotected.run(&fixture, &record).assert_success();
     Machine::Unprotected.run(&fixture, "fencelab demo").assert_success().assert_prints("POSSIBLY UNSAFE");
 }

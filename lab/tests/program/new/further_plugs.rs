@@ -164,7 +164,8 @@ switch() {"#;
     site.fixture.edit("fence_web", "switch() {", functions);
     site.fixture.edit("fence_web", "status list-status", "status");
 
-    site.run("--link telnet --plug 3 --yes --json r.json").assert_prints("works on the learned template");
+    site.run("--link telnet --plug 3 --yes --keep relay2 --json r.json")
+        .assert_prints("works on the learned template");
 
     let coverage = &site.fixture.read_json("r.json")["coverage"][0];
     assert!(coverage["only-plug"] == "3" && coverage["second-plug"].is_null(), "{coverage}");

@@ -109,7 +109,10 @@ fn a_value_that_may_be_secret_is_masked_and_the_draft_still_works() {
     let site = Site::with_strip(&[(r"\d+)'", r"\d+)\?x=\w+'"), ("/outlets'", r"/outlets\?x=\w+'")]);
     site.fixture.edit("fence_web", "$1 $2 HTTP", "$1 $2?x=Maple41Tq HTTP");
 
-    site.run(AGREED).assert_success().assert_prints("masked 1 value");
+    site.run(AGREED).assert_exit(Exit::Untested).assert_prints("1 masked value");
+    let mut answer = site.fixture.shell(r#""$0" fmt my/web/*.jsonl --secret 1"#);
+    site.fixture.run_command(&mut answer).assert_success();
+    site.run(AGREED).assert_success();
 
     let mut search = site.fixture.shell("grep -rl Maple41Tq my");
     assert_eq!(site.fixture.run_command(&mut search).stdout(), "");

@@ -30,11 +30,14 @@ fn the_learner_ends_with_the_command() {
     let site = Site::new();
     site.run(AGREED).assert_success();
 
-    // The learner waits for the end of a recording, and `cat` for the end of the learner.
+    // `new` reads each recording before it starts the learner. That waits for the end of a recording, and `cat` for the end of the learner.
     let script = format!(
         "mkfifo output my/web/endless.jsonl
          \"$0\" new --device 127.0.0.1:{} {AGREED} -- ./fence_web {USUAL} >output 2>&1 &
-         exec 3<output 4>my/web/endless.jsonl
+         exec 3<output
+         cat my/web/reboot-1-reboot.jsonl >my/web/endless.jsonl
+         while read -r line <&3 && echo \"$line\" && [ \"$line\" != 'Learning the draft:' ]; do :; done
+         exec 4>my/web/endless.jsonl
          kill -KILL $!
          cat <&3",
         site.port

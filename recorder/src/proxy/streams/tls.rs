@@ -1,6 +1,7 @@
 //! Relays HTTPS. TLS cannot be observed passively, so it is terminated on both sides: the client sees a
 //! certificate of the lab, which is valid only if the device's own is valid by the client's authorities.
 
+pub(crate) mod checked;
 mod client_offer;
 mod device_check;
 mod imitation;
@@ -72,7 +73,10 @@ pub(super) async fn relay(
     reporters: ReporterFactory,
 ) {
     let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
-    let mut device = match connect(device, address, &client, certificate, &trust.authorities).await {
+    let Ok(Some(offered)) = timeout(HANDSHAKE_TIMEOUT, ClientOffer::peek(&client)).await else {
+        return reporters.refuse(Map::new(), NO_HANDSHAKE.to_owned());
+    };
+    let mut device = match connect(device, address, &offered, certificate, &trust.authorities).await {
         Ok(connected) => connected,
         Err(why) => return reporters.refuse(Map::new(), why),
     };
@@ -141,13 +145,11 @@ async fn accept(
 async fn connect(
     device: TcpStream,
     address: &DeviceAddress,
-    client: &TcpStream,
+    offered: &ClientOffer,
     certificate: Option<ClientCertificate>,
     authorities: &[TrustSource],
 ) -> Result<TlsDevice, String> {
-    let offered =
-        timeout(HANDSHAKE_TIMEOUT, ClientOffer::peek(client)).await.ok().flatten().ok_or(NO_HANDSHAKE)?;
-    let fallback = OpensslFallback { address, offered: &offered, authorities };
+    let fallback = OpensslFallback { address, offered, authorities };
     let Ok(builder) =
         ClientConfig::builder_with_provider(offered.provider()).with_safe_default_protocol_versions()
     else {
@@ -175,7 +177,8 @@ async fn connect(
         Ok(side) => {
             let shown = observer.shown();
             let standing = judge(&shown.certificates, address, authorities)?;
-            if !shown.has_proved_key && !standing.signers.is_empty() && !offer.was_asked() {
+            let is_known = standing.is_listed || !standing.signers.is_empty();
+            if !shown.has_proved_key && is_known && !offer.was_asked() {
                 // Many devices serve one connection at a time.
                 drop(side);
                 return fallback.connect(NEEDS_OPENSSL, false).await;

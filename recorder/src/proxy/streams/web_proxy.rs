@@ -85,7 +85,7 @@ impl<'a> WebRoute<'a> {
         // In a sandbox, the device's own name and port lead to the recorder, so links can keep them.
         let is_inside = self.local.ip().is_loopback() || self.local.ip() == self.device.socket.ip();
         let has_device_port = is_inside && self.local.port() == self.device.socket.port();
-        let recorder = if self.is_proxied || has_device_port {
+        let recorder = if self.is_proxied || has_device_port || self.device.is_redirected {
             device.clone().with_addresses([self.local.ip()])
         } else {
             WebServer::from_address(self.is_tls, self.local)

@@ -123,7 +123,7 @@ impl UnescapedText {
     }
 
     /// Returns the range of the source that a range came from. An escape that it touches is included whole.
-    fn source(&self, range: Range<usize>) -> Range<usize> {
+    pub(crate) fn source(&self, range: Range<usize>) -> Range<usize> {
         let start = self.source_of_byte(range.start).start;
         let end = if range.is_empty() { start } else { self.source_of_byte(range.end - 1).end };
         start..end

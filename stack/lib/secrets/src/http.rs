@@ -136,6 +136,24 @@ pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, TextSyntax)> {
     texts
 }
 
+/// Returns what one side said with each head and each content changed, and with the lengths corrected.
+#[must_use]
+pub fn rewrite(bytes: &[u8], change: &dyn Fn(&[u8]) -> Vec<u8>) -> Vec<u8> {
+    let (messages, rest) = split(bytes);
+    let mut rewritten = Vec::with_capacity(bytes.len());
+    for message in &messages {
+        let content = message.content();
+        let changed = change(&content);
+        let whole =
+            if changed == content { message.bytes.to_vec() } else { message.with_plain_content(&changed) };
+        let head_length = if changed == content { message.head } else { whole.len() - changed.len() };
+        rewritten.extend(change(&whole[..head_length]));
+        rewritten.extend(&whole[head_length..]);
+    }
+    rewritten.extend(change(rest));
+    rewritten
+}
+
 /// Returns what one side said without its secrets, and a note for each content that had to be left out.
 #[must_use]
 pub fn mask(masker: &SecretMasker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
@@ -302,8 +320,13 @@ impl<'a> RawHttpMessage<'a> {
         }
     }
 
+    /// Returns the start line and the header fields.
+    pub(crate) fn head(&self) -> &'a [u8] {
+        &self.bytes[..self.head]
+    }
+
     /// Returns all values of a header field, in lower case.
-    fn field(&self, name: &str) -> Option<String> {
+    pub(crate) fn field(&self, name: &str) -> Option<String> {
         let values: Vec<&[u8]> =
             lines(&self.bytes[..self.head]).filter_map(|line| header_value(line, name)).collect();
         (!values.is_empty()).then(|| String::from_utf8_lossy(&values.join(&b","[..])).to_ascii_lowercase())

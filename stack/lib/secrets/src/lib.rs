@@ -3,7 +3,9 @@
 //! - [`names`] has the one list of words that mark a name as that of a secret.
 //! - [`fields`] finds the values of such names in JSON, XML, forms, multipart and logs, also nested in each other.
 //! - [`given`] finds them in the options and variables of a program.
-//! - [`doubtful`] finds the values that may be secrets by their form.
+//! - [`constants`] and [`settings`] find them in a script and in a file of settings, and [`inline`] in a login command.
+//! - [`unknown`] finds the other values of a client that are no [`terms`]. Only the user knows whether they are secrets.
+//! - [`doubtful`] finds what may still be a secret afterwards.
 //! - [`KnownSecrets`] finds values that are already known, in any encoding and as hashes.
 //! - [`SecretMasker`] combines the two, and [`http`] keeps the lengths of the messages right.
 //! - [`audit`] checks the result. It shares no code with the rest, so that one mistake cannot defeat both.
@@ -11,22 +13,27 @@
 //! Any bytes may be passed to any function. The crate does no I/O.
 
 pub mod audit;
+pub mod constants;
 pub mod doubtful;
 mod escapes;
 pub mod fields;
 pub mod given;
 pub mod http;
+pub mod inline;
 mod known;
 mod login_forms;
 mod mask;
 pub mod names;
 mod ordinary;
 mod review;
+pub mod settings;
+pub mod terms;
+pub mod unknown;
 mod websocket;
 
 pub use known::{KnownSecrets, SHORTEST, Secret};
 pub use login_forms::password_forms;
-pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply};
+pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply, fits_masks};
 pub use ordinary::is_order_word;
 pub use review::MaskingReview;
 

@@ -22,6 +22,9 @@ const COMMON_WORDS: &str = "absent access account accounts action actions admin 
 /// The extensions of the files of a web server.
 const EXTENSIONS: &str = "asp aspx cgi css htm html js json jsp php shtml xml";
 
+/// The signs that stand between the values of a request.
+const DELIMITERS: &[u8] = b"\"'`=&,;:/?()[]{}<>|\\+";
+
 /// A run of this many letters and digits is taken to come from a program.
 const LONG_RUN: usize = 16;
 /// A shorter run of letters and digits is never taken to come from a program.
@@ -36,6 +39,10 @@ const OCTET_STRING_TAG: u8 = 4;
 /// Returns whether a byte is a control character that neither a text nor the output for a terminal contains.
 pub(crate) fn is_binary_byte(byte: &u8) -> bool {
     *byte < b' ' && !byte.is_ascii_whitespace() && *byte != ESCAPE
+}
+
+pub(crate) fn is_delimiter(byte: u8) -> bool {
+    byte <= b' ' || DELIMITERS.contains(&byte)
 }
 
 /// Returns whether a value is a word that devices use themselves, in any case.

@@ -19,9 +19,9 @@ use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{BlockedAttempts, Sandbox};
 use fencelab_exec::warm::WarmCommand;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, DeviceTape, PtyEndpoint};
-use fencelab_transcript::doubts::DoubtRules;
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::values::{ValueMasker, ValueSorter};
 
 use crate::execution::agent_runner::CaseClock;
 use crate::execution::client_process::{ClientProcess, ClientStreams};
@@ -69,8 +69,8 @@ pub struct ClientSettings {
     pub login: ReplayLogin,
     /// What must not get into a report.
     pub secrets: SecretScan,
-    /// The rules for the other values that a report must not show.
-    pub doubts: DoubtRules,
+    /// It knows the values that the recording shows. A report masks all other unknown values, which may be secrets.
+    pub values: ValueSorter,
     /// Why it cannot run on the virtual clock, if that is known in advance.
     pub real_time: Option<String>,
     /// Whether it keeps the user's network, and so may wait for a service that does not follow the virtual clock.
@@ -296,7 +296,10 @@ impl ClientRunner<'_> {
     pub(crate) fn masked(&self, mut run: AgentRun) -> AgentRun {
         let mut redactor = Redactor::new(self.settings.secrets.clone());
         redactor.clean_all(&mut run.dialogue);
-        self.settings.doubts.mask(&mut run.dialogue, &mut redactor);
+        let mut masker = ValueMasker::default();
+        self.settings.values.clone().sort(&run.dialogue).iter().for_each(|found| masker.add_secret(found));
+        masker.mask(&mut run.dialogue);
+        redactor.extend(masker.redactor().scan().secrets());
 
         let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
         let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);

@@ -6,12 +6,10 @@
 //! The mode of open(2) is an optional argument. Both processors pass it in the same register as a fixed one.
 
 use core::ffi::{c_char, c_int, c_long, c_uint, c_void};
-use core::mem::transmute;
 use core::ptr::null_mut;
-use core::sync::atomic::AtomicPtr;
-use core::sync::atomic::Ordering::Relaxed;
 
-use super::{RTLD_NEXT, dlsym, reads};
+use super::original::__errno_location;
+use super::reads;
 
 pub(super) const AT_FDCWD: c_int = -100;
 const ENOENT: c_int = 2;
@@ -28,7 +26,6 @@ type Text = *const c_char;
 type Stream = *mut c_void;
 
 unsafe extern "C" {
-    safe fn __errno_location() -> *mut c_int;
     pub(super) fn syscall(number: c_long, ...) -> c_long;
 }
 

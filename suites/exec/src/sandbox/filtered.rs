@@ -12,6 +12,7 @@ mod file_policy;
 mod file_rules;
 mod listener;
 mod network_policy;
+pub(crate) mod observing;
 mod policy;
 mod private_home;
 mod supervisor;

@@ -57,6 +57,8 @@ pub(crate) struct ConsolePlayer {
     /// Masks the secrets of the client, as the recorder has masked those of the recorded one.
     masker: SecretMasker,
     steps: Vec<ConsoleStep>,
+    /// The command of the client that connects next, if that starts no shell.
+    next_command: Option<String>,
     /// The number of connections so far.
     connection_count: u32,
     connections: BTreeMap<SocketAddr, ConsoleClient>,
@@ -182,6 +184,10 @@ impl Face for ConsolePlayer {
         to(peer, self.begin(now, peer, context))
     }
 
+    fn set_next_command(&mut self, command: Option<&str>) {
+        self.next_command = command.map(str::to_owned);
+    }
+
     fn takes_whole_commands(&self) -> bool {
         let mut with_command = self.script.sessions.iter().filter(|session| session.command.is_some());
         with_command.clone().any(|session| session.only_command().is_some())
@@ -269,6 +275,7 @@ impl ConsolePlayer {
             credentials: credentials.clone(),
             takes_any_password: source.login.takes_any_password,
             masker: source.login.masker(credentials),
+            next_command: None,
             connection_count: 0,
             connections: BTreeMap::new(),
             playback: Playback::new(Timeline::new(source, requests, None)),
@@ -445,11 +452,20 @@ impl ConsolePlayer {
 
     /// Starts a recorded session for a new client.
     fn begin(&mut self, now: Duration, peer: SocketAddr, context: &mut FaceContext<'_>) -> Vec<FaceReply> {
-        let is_opening = |step: usize| {
-            let ConsoleStep { strokes, session, .. } = &self.steps[step];
-            strokes.is_empty() && self.script.sessions[*session].only_command().is_none()
-        };
+        let command = self.next_command.take().map(|command| self.mask_command(&command));
+        let openings = Vec::from_iter(self.steps.iter().map(|step| {
+            let session = &self.script.sessions[step.session];
+            let mut commands = session.command.iter().zip(&command);
+            step.strokes.is_empty()
+                && session.only_command().is_none()
+                && commands.all(|(recorded, command)| self.is_same_command(recorded, command))
+        }));
+        let is_opening = |step: usize| openings[step];
         let Some(played) = self.playback.follow(now, &is_opening, context) else {
+            if let Some(command) = command {
+                self.refuse_command(now, &command, &is_opening, context);
+                return vec![FaceReply::end(RequestKind::Session)];
+            }
             let expected = Some((1, "no session".to_owned()));
             self.playback.note(now, DivergenceKind::Unrecorded, expected, "a connection".to_owned(), context);
             return vec![FaceReply::end(RequestKind::Session)];

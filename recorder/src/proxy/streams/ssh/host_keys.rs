@@ -32,11 +32,13 @@ impl KnownHostKeys {
         file.map_or_else(|| Ok(Self::default()), |file| Ok(Self::parse(&std::fs::read_to_string(file)?)))
     }
 
-    /// Parses lines of the form `[MARKER] HOSTS TYPE KEY` (sshd(8)). The key of an authority matches no host's own.
+    /// Parses lines of the form `[MARKER] HOSTS TYPE KEY` (sshd(8)). An authority does not make a host known: the
+    /// recorder asks the device for a plain key, and ssh takes such a key for a new one.
     fn parse(text: &str) -> Self {
         let mut known =
             Self { is_lenient: text.lines().any(|line| line == ClientTrust::LENIENT), ..Self::default() };
-        for line in text.lines().filter(|line| !line.starts_with('#')) {
+        for line in text.lines().filter(|line| !line.starts_with('#') && !line.starts_with("@cert-authority"))
+        {
             let Some(key) = line.split_whitespace().nth(2 + usize::from(line.starts_with('@'))) else {
                 continue;
             };
@@ -81,7 +83,7 @@ mod tests {
             ("# found\npdu type b2xk\n|1|hashed type bmV3 comment", HostVerdict::Accept),
             ("pdu type b2xk", HostVerdict::Refuse),
             ("pdu type damaged!", HostVerdict::Refuse),
-            ("@cert-authority * type b2xk", HostVerdict::Refuse),
+            ("@cert-authority * type b2xk", HostVerdict::Accept),
             ("pdu type bmV3\n@revoked * type bmV3", HostVerdict::Refuse),
             (lenient.as_str(), HostVerdict::WithholdPasswords),
         ] {

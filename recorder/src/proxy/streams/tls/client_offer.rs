@@ -33,6 +33,15 @@ pub(super) struct ClientOffer {
 }
 
 impl ClientOffer {
+    /// Returns the offer of a client that takes every version and every cipher.
+    pub(super) fn everything() -> Self {
+        // All registered ciphers begin with one of these bytes.
+        let ciphers = [0x13, 0xcc, 0xc0, 0x00]
+            .into_iter()
+            .flat_map(|high| (0..=u8::MAX).rev().map(move |low| [high, low]));
+        Self { ciphers: ciphers.collect(), versions: TLS_1_0..=TLS_1_3, accepts_sha_1: true }
+    }
+
     /// Waits for the client's first message, and leaves it in the socket. Returns `None` if that is no handshake.
     pub(super) async fn peek(client: &TcpStream) -> Option<Self> {
         let mut buffer = vec![0; READ_BYTES];

@@ -33,6 +33,8 @@ const STRICT_FORM: &str = "-x509_strict";
 pub(super) struct DeviceStanding {
     /// The stand-ins of each list that trusts the device.
     pub(super) signers: BTreeSet<AuthorityId>,
+    /// Whether a list has this very certificate.
+    pub(super) is_listed: bool,
     /// Whether the certificate is for the device's name or address.
     pub(super) is_named: bool,
     /// The names that the recorder's certificate copies. Without them, it is for the recorder's addresses.
@@ -69,6 +71,8 @@ impl DeviceStanding {
     pub(super) fn of(chain: &[CertificateDer<'_>], host: &str, sources: &[TrustSource]) -> io::Result<Self> {
         let mut this = Self { names: chain.first().and_then(CertifiedNames::of), ..Self::default() };
         let file = openssl::pem_file(chain)?;
+        let is_leaf = |known: &CertificateDer<'_>| chain.first() == Some(known);
+        this.is_listed = sources.iter().any(|source| read_authorities(&source.file).iter().any(is_leaf));
         for source in sources.iter().filter(|source| may_know(&source.file, chain)) {
             this.judge_by(source, file.path(), host)?;
         }

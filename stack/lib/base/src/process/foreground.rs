@@ -6,7 +6,7 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Write};
-use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, RawFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus};
 use std::time::{Duration, Instant};
@@ -44,10 +44,8 @@ impl ForegroundCommand {
     pub fn spawn(mut keeper: Command, words: &[String]) -> io::Result<Self> {
         let (keeper_orders, orders) = io::pipe()?;
         let (result, keeper_result) = io::pipe()?;
-        for pipe in [keeper_orders.as_fd(), keeper_result.as_fd()] {
-            fcntl(pipe, FcntlArg::F_SETFD(FdFlag::empty()))?;
-            keeper.arg(pipe.as_raw_fd().to_string());
-        }
+        pass_pipe(keeper_orders.as_fd(), &mut keeper)?;
+        pass_pipe(keeper_result.as_fd(), &mut keeper)?;
         Ok(Self { keeper: keeper.args(words).spawn()?, orders: Some(orders), result })
     }
 
@@ -57,15 +55,8 @@ impl ForegroundCommand {
     /// # Errors
     /// Too many files are open.
     pub fn waiter(&self) -> io::Result<impl FnOnce() -> io::Result<ExitStatus> + Send + use<>> {
-        let mut result = BufReader::new(self.result.try_clone()?);
-        Ok(move || {
-            let mut line = String::new();
-            result.read_line(&mut line)?;
-            match line.trim_end() {
-                "" => Err(io::Error::other("the process that watches it has ended")),
-                text => text.parse().map(ExitStatus::from_raw).map_err(|_| io::Error::other(text)),
-            }
-        })
+        let result = self.result.try_clone()?;
+        Ok(move || read_status(result))
     }
 
     /// Returns whether the keeper ends in this time. It does so when no descendant is left.
@@ -120,23 +111,55 @@ pub fn keep(arguments: &[OsString]) -> io::Result<()> {
         SigSet::from_iter([Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM]).thread_block();
     let _ = setpgid(Pid::from_raw(0), Pid::from_raw(0));
     std::thread::spawn(move || tree.end_on(BufReader::new(orders)));
+    reap_all(command, result);
+    Ok(())
+}
+
+/// Waits for all children and orphans of a keeper, and writes the status of its `command` for [`read_status`].
+pub fn reap_all(command: Pid, mut result: File) {
     loop {
         // The status is encoded as wait(2) does it: an exit code is in the second byte, and a signal in the first.
         let status = match wait() {
-            Err(Errno::ECHILD) => return Ok(()),
+            Err(Errno::ECHILD) => return,
             Ok(WaitStatus::Exited(pid, code)) if pid == command => code << 8,
             Ok(WaitStatus::Signaled(pid, signal, _)) if pid == command => signal as i32,
             // nix reports a death by a real-time signal as EINVAL.
             Err(Errno::EINVAL) if kill(command, None).is_err() => nix::libc::SIGRTMIN(),
             _ => continue,
         };
-        // If nobody reads it any more, the descendants must still be ended.
+        // If nobody reads it any more, the descendants must still be waited for.
         let _ = writeln!(result, "{status}");
     }
 }
 
+/// Waits for the status of a command from its keeper.
+///
+/// # Errors
+/// The command could not be started, or the keeper has ended.
+pub fn read_status(result: PipeReader) -> io::Result<ExitStatus> {
+    let mut line = String::new();
+    BufReader::new(result).read_line(&mut line)?;
+    match line.trim_end() {
+        "" => Err(io::Error::other("the process that watches it has ended")),
+        text => text.parse().map(ExitStatus::from_raw).map_err(|_| io::Error::other(text)),
+    }
+}
+
+/// Lets a keeper inherit a pipe, and adds the pipe's number to the keeper's arguments.
+///
+/// # Errors
+/// The descriptor is not open.
+pub fn pass_pipe(pipe: BorrowedFd<'_>, keeper: &mut Command) -> io::Result<()> {
+    fcntl(pipe, FcntlArg::F_SETFD(FdFlag::empty()))?;
+    keeper.arg(pipe.as_raw_fd().to_string());
+    Ok(())
+}
+
 /// Opens an inherited pipe again and closes its old number, so that the command does not inherit it.
-fn take_pipe(number: &OsString, is_written: bool) -> io::Result<File> {
+///
+/// # Errors
+/// The argument is not the number of an open descriptor.
+pub fn take_pipe(number: &OsString, is_written: bool) -> io::Result<File> {
     let number: RawFd =
         number.to_str().and_then(|text| text.parse().ok()).ok_or(io::ErrorKind::InvalidInput)?;
     let pipe = File::options().read(!is_written).write(is_written).open(format!("/proc/self/fd/{number}"))?;

@@ -30,8 +30,8 @@ pub fn keep(mut command: Command) -> io::Result<()> {
 }
 
 /// The descendants of this process.
-#[derive(Clone, Copy)]
-pub(crate) struct ProcessTree {
+#[derive(Clone, Copy, Debug)]
+pub struct ProcessTree {
     /// Our id in `/proc`.
     root: u32,
     /// The number of PID namespaces between that of `/proc` and ours.
@@ -40,7 +40,10 @@ pub(crate) struct ProcessTree {
 
 impl ProcessTree {
     /// Makes this process the parent of all its descendants that lose their own.
-    pub(crate) fn adopt() -> io::Result<Self> {
+    ///
+    /// # Errors
+    /// `/proc` is not mounted.
+    pub fn adopt() -> io::Result<Self> {
         // After `unshare --pid` without a new mount, /proc has other ids than those that we can signal.
         let own_ids = procfs::namespace_ids("self").unwrap_or_default();
         let root = *own_ids.first().ok_or_else(|| io::Error::other("/proc is not mounted"))?;
@@ -49,35 +52,43 @@ impl ProcessTree {
     }
 
     /// Sends SIGTERM to all descendants for each line of `orders`, and kills them when it ends.
-    pub(crate) fn end_on(self, orders: impl BufRead) {
+    pub fn end_on(self, orders: impl BufRead) {
         for _ in orders.lines().map_while(Result::ok) {
-            signal_descendants(self, Signal::SIGTERM);
+            self.signal(Signal::SIGTERM);
         }
         // A process may fork before the signal arrives.
         for pause_millis in (1..1000).chain(std::iter::repeat(1000)) {
-            signal_descendants(self, Signal::SIGKILL);
+            self.signal(Signal::SIGKILL);
             std::thread::sleep(Duration::from_millis(pause_millis));
+        }
+    }
+
+    /// Sends a signal to all descendants.
+    pub fn signal(self, signal: Signal) {
+        for child in descendants(self.root) {
+            let ids = procfs::namespace_ids(&child.to_string()).unwrap_or_default();
+            if let Some(id) = ids.get(self.depth) {
+                // A process that may not be killed lives on, and so does the caller of `keep`.
+                let _ = kill(Pid::from_raw(id.cast_signed()), signal);
+            }
         }
     }
 }
 
-fn signal_descendants(ProcessTree { root, depth }: ProcessTree, signal: Signal) {
+/// Returns the descendants of a process, each after its parent. All ids are those of `/proc`.
+#[must_use]
+pub fn descendants(root: u32) -> Vec<u32> {
     let mut children = BTreeMap::<u32, Vec<u32>>::new();
     for pid in procfs::pids().unwrap_or_default() {
         if let Some(stat) = ProcessStat::read(pid) {
             children.entry(stat.parent).or_default().push(pid);
         }
     }
-    let mut parents = vec![root];
+    let (mut found, mut parents) = (Vec::new(), vec![root]);
     while let Some(parent) = parents.pop() {
-        for child in children.remove(&parent).unwrap_or_default() {
-            if let Some(id) =
-                procfs::namespace_ids(&child.to_string()).and_then(|ids| ids.get(depth).copied())
-            {
-                // A process that may not be killed lives on, and so does the caller of `keep`.
-                let _ = kill(Pid::from_raw(id.cast_signed()), signal);
-            }
-            parents.push(child);
-        }
+        let own = children.remove(&parent).unwrap_or_default();
+        found.extend(&own);
+        parents.extend(own);
     }
+    found
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use fencelab_devices::DeviceSpec;
 use fencelab_transcript::Transcript;
 use fencelab_transcript::call::CallTemplate;
+use fencelab_transcript::values::check_answered;
 
 use super::actions::RecordedAction;
 use super::job::ReplayJob;
@@ -77,6 +78,7 @@ impl<'a> JobLoader<'a> {
         described: Option<&Arc<DeviceSpec>>,
         agent: &AgentChoice,
     ) -> Result<Vec<ReplayJob>, String> {
+        check_answered(transcript)?;
         let device = match described {
             Some(device) if suits_call(device, transcript) => Arc::clone(device),
             _ => device_of_header(transcript)?,

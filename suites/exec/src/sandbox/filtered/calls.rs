@@ -212,6 +212,17 @@ pub(super) fn watching_program() -> Vec<Instruction> {
     assemble(rules, ALLOW)
 }
 
+/// Returns the filter that asks about each address, and perhaps about each file that is opened.
+pub(super) fn observing_program(watches_files: bool) -> Vec<Instruction> {
+    let mut rules =
+        Vec::from([libc::SYS_connect, libc::SYS_sendmmsg, libc::SYS_sendmsg].map(|it| (it, vec![ASK])));
+    rules.push((libc::SYS_sendto, rule_for_addressed_send()));
+    for argument in path_arguments().filter(|argument| watches_files && argument.usage == PathUse::Open) {
+        rules.push((argument.call, rule_for_open(argument.position, ASK)));
+    }
+    assemble(rules, ALLOW)
+}
+
 /// Returns a filter, which reads a `seccomp_data`: the number of the call, the architecture, and the arguments.
 fn assemble(rules: Vec<(c_long, Vec<Instruction>)>, for_foreign_calls: Instruction) -> Vec<Instruction> {
     let mut program = vec![

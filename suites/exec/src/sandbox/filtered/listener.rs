@@ -3,7 +3,7 @@
 #![allow(unsafe_code, reason = "no crate offers a seccomp filter with a listener")]
 
 use std::fs::File;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -30,6 +30,8 @@ pub(super) enum Answer {
     Pretend,
     /// The call returns a descriptor of this file, with these flags of open(2).
     Open(File, i32),
+    /// This socket takes the place of the descriptor with this number and these flags, and the call returns 0.
+    Replace { socket: OwnedFd, number: i32, flags: i32 },
 }
 
 #[derive(Debug)]
@@ -61,7 +63,10 @@ impl Listener {
             Answer::Allow => (Ok(0), libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
             Answer::Refuse(error) => (Err(error), 0),
             Answer::Pretend => (Ok(0), 0),
-            Answer::Open(file, flags) => (self.give(question, &file, flags), 0),
+            Answer::Open(file, flags) => (self.give(question, file.as_fd(), None, flags), 0),
+            Answer::Replace { socket, number, flags } => {
+                (self.give(question, socket.as_fd(), Some(number), flags).map(|_| 0), 0)
+            }
         };
         let (val, error) = result.map_or_else(|error| (0, -(error as i32)), |value| (value.into(), 0));
         let mut answer = libc::seccomp_notif_resp { id: question.id, val, error, flags };
@@ -70,18 +75,35 @@ impl Listener {
     }
 
     /// Gives the asker a descriptor of a file, and returns its number there.
-    fn give(&self, question: &Question, file: &File, flags: i32) -> nix::Result<i32> {
+    fn give(
+        &self,
+        question: &Question,
+        file: BorrowedFd<'_>,
+        number: Option<i32>,
+        flags: i32,
+    ) -> nix::Result<i32> {
         let mut request = libc::seccomp_notif_addfd {
             id: question.id,
-            flags: 0,
+            flags: number.map_or(0, |_| libc::SECCOMP_ADDFD_FLAG_SETFD as u32),
             srcfd: file.as_raw_fd().cast_unsigned(),
-            newfd: 0,
+            newfd: number.unwrap_or_default().cast_unsigned(),
             newfd_flags: (flags & libc::O_CLOEXEC).cast_unsigned(),
         };
         // SAFETY: the request reads a structure of this type.
         Errno::result(unsafe {
             libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_ADDFD, &raw mut request)
         })
+    }
+}
+
+/// Returns a copy of a descriptor of another process (pidfd_getfd(2)).
+pub(super) fn take_descriptor(process: u32, number: i32) -> nix::Result<OwnedFd> {
+    // SAFETY: the arguments are plain numbers, and each result is a new descriptor that nothing else owns.
+    unsafe {
+        let handle = Errno::result(libc::syscall(libc::SYS_pidfd_open, process, 0))?;
+        let handle = OwnedFd::from_raw_fd(handle as RawFd);
+        let copy = Errno::result(libc::syscall(libc::SYS_pidfd_getfd, handle.as_raw_fd(), number, 0))?;
+        Ok(OwnedFd::from_raw_fd(copy as RawFd))
     }
 }
 

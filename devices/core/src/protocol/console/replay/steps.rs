@@ -115,7 +115,9 @@ fn session_steps(
     for end in ends {
         let start = steps.last().map_or(0, |last| last.strokes.end);
         let keys = &session.strokes[start..end];
-        let content = session.text(start..end);
+        // A command that reads a password, such as `sudo -S virsh destroy web`, switches when the session opens.
+        let order = session.command.clone().filter(|command| end == 0 && wording::switches(command));
+        let content = order.unwrap_or_else(|| session.text(start..end));
         let is_frame = frames.is_some_and(|frames| keys.len() >= frames.shortest);
         let output = session.output_after(end);
         let is_binary = is_frame || !output.iter().any(u8::is_ascii_graphic);

@@ -5,10 +5,9 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use fencelab_secrets::doubtful::fits_masks;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
+use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, fits_masks, http};
 use fencelab_transcript::redact::OMITTED;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};

@@ -2,27 +2,31 @@
 
 use std::ops::Range;
 
-use fencelab_secrets::doubtful::login_password;
-use fencelab_secrets::fields::hashed::is_whole_hash;
-use fencelab_transcript::Side;
 use memchr::memmem::find;
+
+use crate::fields::hashed::is_whole_hash;
+use crate::position;
+
+/// The commands that take a user and a password.
+const LOGIN_VERBS: [&str; 5] = ["auth", "authenticate", "login", "logon", "signin"];
 
 /// A detector of login commands that contain a password. It examines each piece by itself, because programs
 /// send such a line at once.
 #[derive(Debug, Default)]
-pub(crate) struct InlinePasswords {
+pub struct InlinePasswords {
     /// Whether the device has spoken of a challenge, and has not got a hash since.
     is_challenged: bool,
 }
 
 impl InlinePasswords {
-    /// Returns the range of a password in the bytes that one side sent.
-    pub(crate) fn find_password(&mut self, from: Side, bytes: &[u8]) -> Option<Range<usize>> {
-        if from == Side::Device {
-            self.is_challenged |= has_word(bytes, &["challenge", "nonce"]);
-            return None;
-        }
-        if fencelab_secrets::http::starts_message(bytes) {
+    /// Takes note of what the device has sent.
+    pub fn note_answer(&mut self, bytes: &[u8]) {
+        self.is_challenged |= has_word(bytes, &["challenge", "nonce"]);
+    }
+
+    /// Returns the range of a password in the bytes that the client has sent.
+    pub fn find_password(&mut self, bytes: &[u8]) -> Option<Range<usize>> {
+        if crate::http::starts_message(bytes) {
             return ribcl(bytes);
         }
         ribcl(bytes).or_else(|| self.find_hashed_login(bytes)).or_else(|| login_password(bytes))
@@ -36,6 +40,27 @@ impl InlinePasswords {
         let start = find(bytes, hash)?;
         (std::mem::take(&mut self.is_challenged) || is_login).then_some(start..start + hash.len())
     }
+}
+
+/// Finds the password in the first line of the form `login USER PASSWORD`. It reaches to the end of that line.
+pub(crate) fn login_password(text: &[u8]) -> Option<Range<usize>> {
+    let mut end = 0;
+    text.split_inclusive(|byte| b"\r\n".contains(byte)).find_map(|line| {
+        let line_end = end + line.trim_ascii_end().len();
+        end += line.len();
+        let (verb, rest) = split_word(line.trim_ascii());
+        let (user, password) = split_word(rest);
+
+        let is_login = LOGIN_VERBS.iter().any(|known| verb.eq_ignore_ascii_case(known.as_bytes()));
+        // Options have names, by which other rules find the password.
+        let is_user = user != b"as" && !user.starts_with(b"-") && !user.contains(&b'=');
+        (is_login && is_user && !password.is_empty()).then(|| line_end - password.len()..line_end)
+    })
+}
+
+fn split_word(text: &[u8]) -> (&[u8], &[u8]) {
+    let (word, rest) = text.split_at(position(text, 0, |byte| byte.is_ascii_whitespace()));
+    (word, rest.trim_ascii_start())
 }
 
 fn has_word(bytes: &[u8], words: &[&str]) -> bool {
@@ -57,8 +82,8 @@ mod tests {
 
     fn secret<'a>(greeting: &str, line: &'a str) -> Option<&'a str> {
         let mut in_line = InlinePasswords::default();
-        assert_eq!(in_line.find_password(Side::Device, greeting.as_bytes()), None);
-        in_line.find_password(Side::Agent, line.as_bytes()).map(|range| &line[range])
+        in_line.note_answer(greeting.as_bytes());
+        in_line.find_password(line.as_bytes()).map(|range| &line[range])
     }
 
     #[test]

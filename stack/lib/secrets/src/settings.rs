@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::names::{self, NameKind};
-use fencelab_secrets::{SHORTEST, given};
+use crate::fields::{FieldFinder, TextSyntax};
+use crate::names::{self, NameKind};
+use crate::{SHORTEST, given};
 
 /// The values of YAML that say that the text is on the next line.
 const BLOCK_STARTS: [&str; 4] = [">", ">-", "|", "|-"];
 
 /// Returns the secrets of a text, passwords first.
-pub(super) fn find(text: &str) -> Vec<String> {
+#[must_use]
+pub fn find(text: &str) -> Vec<String> {
     // These are the fields of JSON and XML, and any others that have no blanks.
     let fields = FieldFinder::new(TextSyntax::Log).find(text.as_bytes());
     let fields =
@@ -26,7 +27,8 @@ pub(super) fn find(text: &str) -> Vec<String> {
 }
 
 /// Returns a value without the blanks and the quotes around it.
-pub(super) fn unquote(value: &str) -> &str {
+#[must_use]
+pub fn unquote(value: &str) -> &str {
     let value = value.trim();
     let inside = |quote: char| value.strip_prefix(quote)?.strip_suffix(quote);
     inside('"').or_else(|| inside('\'')).unwrap_or(value)
