@@ -7,7 +7,7 @@ set -eu
 # cargo gives a test the optimization of its library, and optimizing most tests takes longer than running them.
 # Only the searches compute for a long time in their own code.
 case " $* " in
-*" --crate-name searches "*) ;;
+*" --crate-name searches "* | *" --crate-name simulations "*) ;;
 *" --test "*) set -- "$@" -C opt-level=0 ;;
 esac
 exec clippy-driver "$@" -D warnings

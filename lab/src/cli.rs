@@ -1,13 +1,14 @@
 //! The top of the command line: the list of verbs, and the dispatch to their modules.
 
 use clap::{CommandFactory, Parser, Subcommand};
-
-use crate::exit::{ExitKind, VerbError};
-use crate::verb::{
-    beat, bench, blackbox, check, compare, completions, contribute, demo, drill, emulate, export, fmt,
-    import, keep_machine, lab, learn, lint, list, man, merge, new, ocf, quorum, record, replay, reproduce,
-    show, stack, test, verify,
+use fencelab_agent_verbs::verb::{
+    beat, compare, contribute, demo, emulate, export, fmt, import, keep_machine, lab, learn, lint, list,
+    merge, new, record, reproduce, show, test, verify,
 };
+use fencelab_cluster_verbs::verb::{blackbox, check, drill, ocf, quorum, stack};
+use fencelab_common::exit::{ExitKind, VerbError};
+
+use crate::{bench, completions, man, shared_verbs};
 
 /// The text below the options of `fencelab --help`.
 const NOTES: &str = "\
@@ -76,7 +77,7 @@ pub(crate) enum Verb {
     /// Find errors and secrets in transcripts and device files.
     Lint(lint::LintArgs),
     /// Replay recordings to check a client, or replay a cluster's traffic.
-    Replay(replay::ReplayArgs),
+    Replay(shared_verbs::AnyReplayArgs),
     /// Run the same cases as `test`, and then keep searching for findings.
     #[command(after_help = test::HUNT_NOTES)]
     Hunt(Box<test::TestArgs>),
@@ -131,15 +132,15 @@ pub(crate) fn run(verb: Verb) -> Result<ExitKind, VerbError> {
         Verb::New(args) => new::run(&args),
         Verb::Emulate(args) => emulate::run(args),
         Verb::Record(args) => record::run(args),
-        Verb::Import(args) => import::run(args),
+        Verb::Import(args) => shared_verbs::import(args),
         Verb::Learn(args) => learn::run(args),
         Verb::Verify(args) => verify::run(&args),
         Verb::Contribute(args) => contribute::run(&args),
         Verb::Export(args) => export::run(args),
-        Verb::Show(args) => show::run(&args),
+        Verb::Show(args) => shared_verbs::show(&args),
         Verb::Fmt(args) => fmt::run(args),
         Verb::Lint(args) => lint::run(args),
-        Verb::Replay(args) => replay::run(args),
+        Verb::Replay(args) => shared_verbs::replay(args),
         Verb::Hunt(args) => test::run(test::TestVerb::Hunt, &args),
         Verb::Test(args) => test::run(test::TestVerb::Test, &args),
         Verb::Lab(args) => lab::run(args),
@@ -157,7 +158,7 @@ pub(crate) fn run(verb: Verb) -> Result<ExitKind, VerbError> {
         Verb::List(args) => list::run(args),
         Verb::Completions(args) => completions::run(args, &Cli::command()),
         Verb::Man(args) => man::run(args, Cli::command()),
-        Verb::CleanUp => crate::scratch::run_owner(),
+        Verb::CleanUp => fencelab_common::scratch::run_owner(),
         Verb::KeepMachine { command } => keep_machine::run(&command),
     }
 }

@@ -9,10 +9,11 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command, CommandFactory, FromArgMatches};
+use fencelab_agent_verbs::credentials::arguments;
+use fencelab_common::terminal;
+use fencelab_common::terminal::wrap_text;
 
 use crate::cli::Cli;
-use crate::credentials::arguments;
-use crate::terminal::{self, wrap_text};
 
 /// The main jobs with a command for each. Both helps begin with them.
 const MAIN_JOBS: [(&str, &str); 7] = [

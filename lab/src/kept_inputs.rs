@@ -5,39 +5,18 @@
 
 mod content;
 
-use std::ffi::{OsStr, OsString};
-use std::os::unix::fs::MetadataExt;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
-use fencelab_suites::shell_quote;
+use fencelab_agent_verbs::report_target::{REPORT_OPTIONS, ReportTarget, is_passed_on, is_same_file};
+use fencelab_common::exit::VerbError;
 
 use self::content::{FileContent, UserInput};
-use crate::credentials::arguments;
-use crate::exit::{ExitKind, VerbError};
-
-/// The options that name a report in any verb, each with the usual extension of its file.
-const REPORT_OPTIONS: [(&str, &str); 8] = [
-    ("json", "json"),
-    ("html", "html"),
-    ("junit", "xml"),
-    ("markdown", "md"),
-    ("sarif", "sarif"),
-    ("lcov", "lcov"),
-    ("svg", "svg"),
-    ("history", "json"),
-];
 
 /// The names of files that the caller has opened for this program to write to.
 const OPEN_FILES: [&str; 5] = ["-", "/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"];
-
-/// A report that the command line asks for.
-struct ReportTarget<'a> {
-    option: &'static str,
-    extension: &'static str,
-    path: &'a Path,
-}
 
 /// Returns the command line, in which `verify --json RECORDING` and `quorum --json corosync.conf` keep their operand.
 /// The manual shows `--json` as a switch for these verbs.
@@ -77,98 +56,40 @@ pub(crate) fn check_reports(root: &ArgMatches) -> Result<(), VerbError> {
         if let Ok(Some(path)) = matches.try_get_one::<PathBuf>(option)
             && !OPEN_FILES.iter().any(|name| path.starts_with(name))
         {
-            ReportTarget { option, extension, path }.check(verb, matches)?;
+            check(&ReportTarget { option, extension, path }, verb, matches)?;
         }
     }
     Ok(())
 }
 
-/// Refuses a report that would replace a file which the options of an agent name. `words` are options of this
-/// command, each as `--name=value`.
-pub(crate) fn check_reports_against(words: &[OsString], agent_options: &str) -> Result<(), VerbError> {
-    for (option, extension) in REPORT_OPTIONS {
-        let flag = format!("--{option}=");
-        let mut paths = words.iter().filter_map(|word| word.to_str()?.strip_prefix(&flag)).map(Path::new);
-        let is_named =
-            |path: &&Path| agent_options.lines().any(|line| is_passed_on(line.trim().as_ref(), path));
-        if let Some(path) = paths.find(is_named) {
-            return Err(
-                ReportTarget { option, extension, path }.refusal("is an input of this command", false)
-            );
-        }
+fn check(report: &ReportTarget<'_>, verb: &str, matches: &ArgMatches) -> Result<(), VerbError> {
+    let content = FileContent::of(report.path);
+    if matches.ids().any(|id| is_read_by(report, id.as_str(), matches, content)) {
+        return Err(report.refusal("is an input of this command", false));
     }
-    Ok(())
+
+    let FileContent::Input(input) = content else { return Ok(()) };
+    Err(report.refusal(&format!("holds {input}"), is_operand_of(verb, input)))
 }
 
-impl ReportTarget<'_> {
-    fn check(&self, verb: &str, matches: &ArgMatches) -> Result<(), VerbError> {
-        let content = FileContent::of(self.path);
-        if matches.ids().any(|id| self.is_read_by(id.as_str(), matches, content)) {
-            return Err(self.refusal("is an input of this command", false));
-        }
-
-        let FileContent::Input(input) = content else { return Ok(()) };
-        Err(self.refusal(&format!("holds {input}"), is_operand_of(verb, input)))
+/// Returns whether an argument names the report's file as an input.
+fn is_read_by(report: &ReportTarget<'_>, id: &str, matches: &ArgMatches, content: FileContent) -> bool {
+    let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
+    let is_report = content == FileContent::Report;
+    let is_input = match id {
+        // A run may renew its own baseline, and `merge` may add to a report.
+        _ if is_report && report.option == "json" => false,
+        "exclude" => false,
+        _ if REPORT_OPTIONS.iter().any(|(option, _)| *option == id) => false,
+        // A word such as the name of an action may be that of an earlier report by chance.
+        _ => is_path || !is_report,
+    };
+    if !is_input || matches.value_source(id) != Some(ValueSource::CommandLine) {
+        return false;
     }
 
-    /// Returns whether an argument names the report's file as an input.
-    fn is_read_by(&self, id: &str, matches: &ArgMatches, content: FileContent) -> bool {
-        let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
-        let is_report = content == FileContent::Report;
-        let is_input = match id {
-            // A run may renew its own baseline, and `merge` may add to a report.
-            _ if is_report && self.option == "json" => false,
-            "exclude" => false,
-            _ if REPORT_OPTIONS.iter().any(|(option, _)| *option == id) => false,
-            // A word such as the name of an action may be that of an earlier report by chance.
-            _ => is_path || !is_report,
-        };
-        if !is_input || matches.value_source(id) != Some(ValueSource::CommandLine) {
-            return false;
-        }
-
-        let mut values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
-        values.any(|value| is_same_file(Path::new(value), self.path) || is_passed_on(value, self.path))
-    }
-
-    fn refusal(&self, why: &str, is_operand: bool) -> VerbError {
-        let (path, option) = (self.path.display(), self.option);
-        let command = self.corrected_command(is_operand);
-        let words =
-            format!("{path} {why}, and --{option} would overwrite it; you may have meant:\n  {command}");
-        VerbError::new(ExitKind::Refused, words)
-    }
-
-    /// Returns this command with a free name for the report. An operand that the option has swallowed follows that name.
-    fn corrected_command(&self, is_operand: bool) -> String {
-        let flag = format!("--{}", self.option);
-        let joined = format!("{flag}={}", self.path.display());
-        let mut words = vec!["fencelab".to_owned()];
-        let mut given = arguments::masked();
-        while let Some(word) = given.next() {
-            if word != flag && word != joined {
-                words.push(word);
-                continue;
-            }
-
-            words.extend([flag.clone(), self.free_name()]);
-            if word == flag {
-                words.extend(given.next().filter(|_| is_operand));
-            }
-        }
-        Vec::from_iter(words.iter().map(|word| shell_quote(word))).join(" ")
-    }
-
-    fn free_name(&self) -> String {
-        let stem = if self.option == "history" { "history" } else { "report" };
-        let mut name = format!("{stem}.{}", self.extension);
-        let mut number = 1;
-        while Path::new(&name).exists() {
-            number += 1;
-            name = format!("{stem}-{number}.{}", self.extension);
-        }
-        name
-    }
+    let mut values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
+    values.any(|value| is_same_file(Path::new(value), report.path) || is_passed_on(value, report.path))
 }
 
 /// Returns whether a verb takes such a file without an option, so that the user has probably meant it as one.
@@ -178,17 +99,6 @@ fn is_operand_of(verb: &str, input: UserInput) -> bool {
         UserInput::Agent | UserInput::Device => matches!(verb, "test" | "hunt" | "bench" | "ocf"),
         _ => false,
     }
-}
-
-/// Returns whether a value such as `password_file=FILE` or `password=@FILE` hands this file to an agent.
-fn is_passed_on(value: &OsStr, path: &Path) -> bool {
-    let Some((_, file)) = value.to_str().and_then(|value| value.split_once('=')) else { return false };
-    is_same_file(Path::new(file.strip_prefix('@').unwrap_or(file)), path)
-}
-
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    let (Ok(one), Ok(other)) = (one.metadata(), other.metadata()) else { return false };
-    one.is_file() && (one.dev(), one.ino()) == (other.dev(), other.ino())
 }
 
 #[cfg(test)]

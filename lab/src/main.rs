@@ -1,82 +1,30 @@
 //! The program `fencelab`: record a fencing device once, then test every fence agent against it.
 //!
-//! `cli` dispatches to a module of `verb`, which calls the library crates and hands their results to
-//! `report`. The README of this crate lists the layers.
+//! This crate only reads the command line, and dispatches to the crate of a product. The README lists those crates.
 
-/// Replaces the standard macro, which panics if standard error is a closed pipe or terminal. A run must then
-/// go on, end what it has started, and write its reports.
-macro_rules! eprintln {
-    ($($argument:tt)*) => {{
-        let _ = std::io::Write::write_all(&mut std::io::stderr(), (format!($($argument)*) + "\n").as_bytes());
-    }};
-}
+#[macro_use(eprintln)]
+extern crate fencelab_common;
 
-mod address;
-mod allowed_host;
-mod authority;
+mod bench;
 mod cli;
-mod client_command;
-mod client_login;
-mod compare;
-mod conclusion;
-mod control;
-mod corpus;
-mod credentials;
-mod dialogue;
-mod emulation_recorder;
-mod exit;
+mod completions;
 mod help;
-mod highlight;
-mod identity;
-mod input;
 mod kept_inputs;
 mod logging;
-mod network;
-mod outcome;
-mod output;
-mod progress;
-mod protocol;
-mod questions;
-mod rack;
-mod ready;
+mod man;
 #[cfg(test)]
 mod reference;
-mod report;
-mod reproducer;
-mod scratch;
-mod serial_port;
-mod signals;
-mod speed;
-mod ssh_wrapper;
-mod terminal;
-mod text_table;
-mod unknown_values;
-mod verb;
-mod wire_marks;
-mod wording;
+mod shared_verbs;
 
 use std::process::ExitCode;
+
+use fencelab_common::{exit, scratch, terminal};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    if let Some(exit) = fencelab_exec::sandbox::run_helper() {
-        return exit;
-    }
-    if let Some(exit) = fencelab_exec::observer::run_helper() {
-        return exit;
-    }
-    if let Some(exit) = fencelab_drill::run_helper() {
-        return exit;
-    }
-    if let Some(exit) = protocol::stand_ins::run_if_started_as_one() {
-        return exit;
-    }
-    if let Some(exit) = verb::record::plugin::run_if_asked() {
-        return exit;
-    }
-    if let Some(exit) = ssh_wrapper::run_if_asked() {
+    if let Some(exit) = fencelab_agent_verbs::run_helper().or_else(fencelab_drill::run_helper) {
         return exit;
     }
     fencelab_exec::sandbox::prepare_temporary_folder_with(scratch::prepare_for_sandboxes);

@@ -2,10 +2,10 @@
 
 use clap::builder::Styles;
 use clap::{Arg, Command, CommandFactory};
+use fencelab_common::terminal::wrap_text;
 
 use super::{GROUPS, main_jobs, wrap_command};
 use crate::cli::Cli;
-use crate::terminal::wrap_text;
 
 /// The size of the screen that a short help fits on.
 const SCREEN_LINES: usize = 24;

@@ -7,17 +7,16 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use fencelab_agent_verbs::credentials;
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::packed_file_error;
 use fencelab_check::{ClusterText, FileStart};
+use fencelab_common::report::envelope;
 use fencelab_recorder::import;
 use fencelab_transcript::TranscriptReader;
 use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::given;
 use regex::Regex;
-
-use crate::credentials;
-use crate::report::envelope;
 
 /// How the reports of all verbs begin, but for JSON: a page, JUnit, a drawing, Markdown and lcov.
 static REPORT_START: LazyLock<Regex> = LazyLock::new(|| {

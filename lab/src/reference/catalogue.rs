@@ -41,7 +41,7 @@ fn device_row(device: &DeviceSummary, remarks: &BTreeMap<String, String>) -> [St
     let agents = Vec::from_iter(device.agents.iter().map(|name| name.trim_start_matches("fence_")));
     [
         format!("[{id}](corpus/{id}/device.toml)"),
-        crate::verb::list::model(device),
+        fencelab_agent_verbs::verb::list::model(device),
         device.plugs.len().to_string(),
         device.protocols.join(", "),
         agents.join(", "),

@@ -1,4 +1,4 @@
-//! The pages of the manual whose commands are searches or rehearsals. They are followed as in `tour.rs`.
+//! The pages of the manual whose commands are searches. They are followed as in `tour.rs`.
 
 pub(crate) mod page;
 pub(crate) mod shell;
@@ -11,11 +11,6 @@ fn several_machines() {
 }
 
 #[test]
-fn fabric_captures() {
-    PageShell::start(&[]).follow("docs/fabric/captures.md");
-}
-
-#[test]
 fn hunting() {
     PageShell::start(&[]).in_demo_folder().follow("docs/agents/testing.md");
 }
@@ -23,10 +18,4 @@ fn hunting() {
 #[test]
 fn baselines() {
     PageShell::start(&[]).in_demo_folder().follow("docs/regressions/README.md");
-}
-
-#[test]
-fn check() {
-    PageShell::start(&[]).follow("docs/cluster/README.md");
-    PageShell::start(&[]).follow("docs/cluster/input.md");
 }

@@ -1,6 +1,8 @@
 //! Runs the commands of a page in one shell, with `fencelab` on its PATH and in a folder with the files that
 //! a reader would have.
 
+#![allow(dead_code, reason = "each test program uses a part of it")]
+
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -36,6 +38,14 @@ pub(crate) struct PageShell {
 }
 
 impl PageShell {
+    /// Starts a shell in a network namespace of its own, where every port is free.
+    pub(crate) fn isolated() -> Self {
+        let unshare = ["unshare", "--net", "--map-root-user"];
+        let mut shell = Self::start(if nix::unistd::geteuid().is_root() { &unshare[..2] } else { &unshare });
+        shell.succeed("ip link set lo up");
+        shell
+    }
+
     /// Starts bash through `wrapper`, a command such as `unshare --net`, which may be empty.
     pub(crate) fn start(wrapper: &[&str]) -> Self {
         let home = TempDir::new().unwrap();
@@ -75,7 +85,6 @@ impl PageShell {
     }
 
     /// Runs the demo, and changes into the folder that it leaves.
-    #[allow(dead_code, reason = "the pages of the quick tests do not need it")]
     pub(crate) fn in_demo_folder(mut self) -> Self {
         self.succeed("fencelab demo --keep demo && cd demo");
         self

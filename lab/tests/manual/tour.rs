@@ -1,5 +1,6 @@
 //! The manual works as printed: every `console` block of a page is typed into one shell, in order, and prints what the page
-//! shows. `searches.rs` has the pages with searches, and `peers.rs` those that need a foreign program.
+//! shows. `searches.rs` has the pages with searches, `peers.rs` those that need a foreign program, and
+//! `cluster.rs` and `fabric.rs` the longer pages of those products.
 
 pub(crate) mod page;
 pub(crate) mod shell;
@@ -60,7 +61,14 @@ fn pages_below(folder: &str) -> Vec<String> {
 /// A page whose commands no test runs would go out of date unnoticed.
 #[test]
 fn every_page_with_commands_is_followed() {
-    let tests = [include_str!("tour.rs"), include_str!("searches.rs"), include_str!("peers.rs")].concat();
+    let tests = [
+        include_str!("tour.rs"),
+        include_str!("searches.rs"),
+        include_str!("peers.rs"),
+        include_str!("cluster.rs"),
+        include_str!("fabric.rs"),
+    ]
+    .concat();
     for page in [pages_below("docs"), vec!["README.md".to_owned()]].concat() {
         let text = std::fs::read_to_string(workspace().join(&page)).unwrap();
         let followed = tests.contains(&format!(".follow(\"{page}\")"));

@@ -10,12 +10,12 @@ mod demo;
 mod emulate;
 mod fabric_loads;
 mod fabrics;
-#[path = "../program/fixture/mod.rs"]
+#[path = "../fixture/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod fixture;
 #[path = "../manual/tour.rs"]
 mod manual;
-#[path = "../program/process.rs"]
+#[path = "../support/process.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;
 mod record;

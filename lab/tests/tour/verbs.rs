@@ -16,7 +16,7 @@ pcs stonith create bmc-birch fence_ipmilan ip=192.0.2.101 lanplus=1 username=lab
 #[test]
 fn new_records_a_strip_and_tests_the_agent_on_its_draft() {
     let fixture = Fixture::new();
-    fixture.write_program("fence_web", include_str!("../program/new/fence_web"));
+    fixture.write_program("fence_web", include_str!("../../agents/tests/program/new/fence_web"));
     fixture.copy("docs/examples/strip/device.toml", "strip/device.toml");
     fixture.edit("strip/device.toml", "0.5s", "0s");
     let mut emulate = fixture.command("emulate ./strip --port 0");

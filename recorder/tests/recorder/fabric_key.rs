@@ -5,7 +5,7 @@ use std::io::Cursor;
 use fencelab_recorder::import::fabric::{Capture, ClusterKey, FabricOptions, FabricProtocol};
 
 /// Three packets from each of ten rings of corosync 3.1.7, with every cipher and hash of both nss and openssl.
-/// `lab/tests/fabric/recorded/ring.sh` has run them, with the bytes from 0 to 255 as the key.
+/// `lab/fabric/tests/fabric/recorded/ring.sh` has run them, with the bytes from 0 to 255 as the key.
 const CAPTURE: &[u8] = include_bytes!("../files/knet-ciphers.pcap");
 
 fn opened_and_closed(capture: &[u8], key: impl Iterator<Item = u8>) -> (u64, u64) {

@@ -41,8 +41,8 @@ use crate::stop::BenchStop;
 use crate::survey::{HostTuning, SetupWarning};
 use crate::transport::{Error, NodeId, TransportKind, WaitMode};
 
-pub use compare::{FigureComparison, RatioInterval, compare};
-pub(crate) use compare::{RUNS_MIN, comparable_cases};
+pub(crate) use compare::comparable_cases;
+pub use compare::{FigureComparison, compare};
 pub use comparison_plan::PlannedComparison;
 pub use control::LoopbackControl;
 pub use figures::{FIGURES, FigureDefinition, figure};
@@ -56,7 +56,7 @@ pub(crate) use repeats::Repeatable;
 pub use repeats::{OpenMeasurement, RepeatAdvisor, RepeatStage};
 pub use report::{
     BenchSettings, DetectionTimes, FabricReport, LoadKind, MeasuredCase, NodeFailure, RunFigures,
-    SafeTimeout, TransportResults, median,
+    SafeTimeout, TransportResults,
 };
 pub use streams::{BULK_BYTES, CONNECTIONS};
 pub use subject::PlannedNetwork;

@@ -32,6 +32,7 @@ mod rack;
 mod recorded_input;
 mod recorded_words;
 mod request_counts;
+pub(crate) mod run_error;
 mod second_call;
 mod shown_login;
 mod stand_ins;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use fencelab_host::terminal::harmless;
+use fencelab_base::terminal::harmless;
 
 use crate::finding::join_with_and;
 use crate::{

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::programs::suits_programs;
+use fencelab_base::process::program_folder::suits_programs;
 
 /// The compiled `preload/home.rs`. It is empty on a system without the GNU C library.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/home.so"));

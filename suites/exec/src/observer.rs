@@ -25,6 +25,7 @@ use std::sync::Arc;
 
 use fencelab_base::process::Signal;
 use fencelab_base::process::foreground::{pass_pipe, read_status};
+use fencelab_base::process::program_folder::suits_programs;
 use tempfile::TempDir;
 
 use self::answers::{AnswerService, Answers};
@@ -32,7 +33,6 @@ pub use self::call::ProgramCall;
 pub use self::idle::BusyProcess;
 pub use self::keeper::FORWARDED_SIGNALS;
 pub use crate::observer_messages::Route;
-use crate::programs::suits_programs;
 
 /// The compiled `preload/observe.rs`. It is empty on a system without the GNU C library.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/observe.so"));

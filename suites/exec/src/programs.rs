@@ -3,9 +3,6 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use nix::sys::statvfs::{FsFlags, statvfs};
-use nix::unistd::{AccessFlags, access};
-
 /// The placeholders that templates of agents have for the usual tools, each with the name of its tool.
 pub(crate) const PLACEHOLDERS: [(&str, &str); 8] = [
     ("GNUTLSCLI_PATH", "gnutls-cli"),
@@ -58,27 +55,6 @@ pub fn installed_agents() -> Vec<String> {
 /// Returns whether a path leads to an executable file.
 pub fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|data| data.is_file() && data.permissions().mode() & 0o111 != 0)
-}
-
-/// Returns the temporary folder for programs that agents start. It is the usual one, unless that forbids
-/// programs or its path would need quotes, which agents do not put around the paths of their tools.
-#[must_use]
-pub fn temp_dir() -> PathBuf {
-    let usual = tempfile::env::temp_dir();
-    if suits_programs(&usual) {
-        return usual;
-    }
-
-    let mut others = ["/tmp", "/var/tmp"].into_iter().map(PathBuf::from);
-    others.find(|folder| suits_programs(folder) && access(folder, AccessFlags::W_OK).is_ok()).unwrap_or(usual)
-}
-
-/// Returns whether a folder allows programs, and has a path that is safe in a command line and in a list.
-pub(crate) fn suits_programs(folder: &Path) -> bool {
-    let bytes = folder.as_os_str().as_encoded_bytes();
-    folder.is_absolute()
-        && bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || b"/._-+@".contains(byte))
-        && !statvfs(folder).is_ok_and(|file_system| file_system.flags().contains(FsFlags::ST_NOEXEC))
 }
 
 #[cfg(test)]

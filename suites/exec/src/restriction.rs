@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+use fencelab_base::process::program_folder;
 use serde::{Deserialize, Serialize};
 
 /// The beginning of the names of the variables that carry a restriction. A stored call must not set one.
@@ -68,7 +69,7 @@ pub(crate) fn writable_folder() -> io::Result<&'static Path> {
     if let Some(folder) = WRITABLE_FOLDER.get() {
         return Ok(folder);
     }
-    let folder = tempfile::Builder::new().prefix("restricted-").tempdir_in(crate::programs::temp_dir())?;
+    let folder = tempfile::Builder::new().prefix("restricted-").tempdir_in(program_folder::temp_dir())?;
     Ok(WRITABLE_FOLDER.get_or_init(|| folder.keep()))
 }
 

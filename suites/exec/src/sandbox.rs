@@ -26,6 +26,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::{fs, io};
 
+use fencelab_base::process::program_folder;
 use fencelab_serve::Network;
 use tempfile::TempDir;
 
@@ -44,8 +45,12 @@ use crate::namespaces::HOW_TO_ALLOW;
 /// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
 pub const OWN_AGENT_VARIABLE: &str = "FENCELAB_OWN_AGENT";
 
+/// `.cargo/config.toml` sets this variable for the tests and benches of this workspace. They have no `main` that could call
+/// [`run_helper`], and give their agents only emulated devices. A program that has a helper ignores it.
+const OWN_TESTS_VARIABLE: &str = "FENCELAB_OWN_TESTS";
+
 /// The beginning of the error of [`Sandbox::blocked`].
-pub const WATCH_FAILURE: &str = "fencelab could not watch for other hosts and sockets";
+const WATCH_FAILURE: &str = "fencelab could not watch for other hosts and sockets";
 
 /// Why this machine has refused namespaces. They are then not tried again where a filter can replace them.
 static NAMESPACE_REFUSAL: OnceLock<String> = OnceLock::new();
@@ -56,7 +61,8 @@ static TEMPORARY_FOLDER_HOOK: OnceLock<fn()> = OnceLock::new();
 pub enum SandboxError {
     /// The program has not called [`run_helper`].
     #[error(
-        "the agent needs a sandbox, which this program cannot create; test it with the `fencelab` program"
+        "the agent needs a sandbox, which this program cannot create; test it with the `fencelab` program, or call \
+         `fencelab_exec::sandbox::run_helper` at the start of `main`"
     )]
     NoHelper,
     /// The system refuses the namespaces, or what is done in them.
@@ -121,7 +127,7 @@ pub struct Sandbox {
 enum Protection {
     Namespaces(Box<NamespacedSandbox>),
     Filter(Box<FilteredSandbox>),
-    /// Nothing has to be enforced, or the program has no [helper](run_helper).
+    /// Nothing has to be enforced, or the program is one of our own tests.
     None,
 }
 
@@ -132,15 +138,17 @@ impl Sandbox {
     /// This machine cannot enforce the reach.
     pub fn start(reach: &Reach) -> Result<Self, SandboxError> {
         let unprotected = Self { protection: Protection::None, reach: reach.clone(), folder: None };
-        if !has_helper() && reach.layout().is_some() {
-            return Err(SandboxError::NoHelper);
+        if !has_helper() {
+            let is_own_test = std::env::var_os(OWN_TESTS_VARIABLE).is_some_and(|value| value == "1");
+            let may_start = (reach.is_unlimited() || is_own_test) && reach.layout().is_none();
+            return if may_start { Ok(unprotected) } else { Err(SandboxError::NoHelper) };
         }
-        if !has_helper() || reach.is_unlimited() {
+        if reach.is_unlimited() {
             return Ok(unprotected);
         }
 
         prepare_temporary_folder();
-        match Self::start_in(&crate::programs::temp_dir(), reach) {
+        match Self::start_in(&program_folder::temp_dir(), reach) {
             // Agents restore real power, so they must start on a full disk too.
             Err(error @ SandboxError::System(_)) if matches!(reach.files, FileReach::Shared) => {
                 Self::start_in(Path::new("/dev/shm"), reach).map_err(|_| error)

@@ -60,6 +60,23 @@ impl UnfinishedRun {
         (runs.collect(), errors)
     }
 
+    /// Restores what earlier runs have left of a node, unless it is broken. Their plans have allowed that, so it needs no
+    /// new one.
+    ///
+    /// # Errors
+    /// A run cannot be restored.
+    pub fn resume_all(
+        node: &LabNode,
+        sources: LabSources<'_>,
+        store: &StateStore,
+        notify: &dyn Fn(&str),
+    ) -> Result<(), Error> {
+        // Reserving the node reports those of its journals that cannot be read.
+        let (runs, _) = Self::all(store);
+        let mut runs_of_node = runs.iter().filter(|run| run.concerns(node) && run.node == node.name);
+        runs_of_node.try_for_each(|run| run.restore(sources, store, false, notify))
+    }
+
     /// Returns whether the run was about this node: by its name in the same file, or by any of its outlets.
     #[must_use]
     pub fn concerns(&self, node: &LabNode) -> bool {

@@ -20,6 +20,7 @@ mod newest;
 mod package;
 mod peers;
 mod platforms;
+mod product;
 mod python;
 mod recordings;
 mod signatures;
@@ -43,6 +44,7 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum XtaskCommand {
+    Test(product::ProductArgs),
     Ci(ci::CiArgs),
     Campaign(campaign::CampaignArgs),
     /// Install the real peers that the tests talk to (Debian, apt-get), without running the tests.
@@ -76,6 +78,7 @@ fn main() -> ExitCode {
 
 fn run(chore: XtaskCommand) -> anyhow::Result<()> {
     match chore {
+        XtaskCommand::Test(product) => product.run(),
         XtaskCommand::Ci(ci) => ci.run(),
         XtaskCommand::Book(book) => book.run(),
         XtaskCommand::Campaign(campaigns) => campaigns.run(),

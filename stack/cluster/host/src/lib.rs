@@ -7,7 +7,6 @@ pub mod connections;
 pub mod file;
 mod program;
 pub mod server;
-pub mod terminal;
 mod threads;
 
 pub use program::{daemon, exit_code};

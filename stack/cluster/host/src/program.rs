@@ -2,11 +2,10 @@
 
 use std::process::ExitCode;
 
+use fencelab_base::terminal::harmless_lines;
 use fencelab_blackbox::FlightRecorder;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::prelude::*;
-
-use crate::terminal::harmless_lines;
 
 /// Runs a daemon with a flight recorder, and logs to standard error what `FENCELAB_LOG` asks for.
 pub fn daemon(name: &str, run: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::Parser;
-use fencelab_host::terminal::harmless_lines;
+use fencelab_base::terminal::harmless_lines;
 
 /// Collect from all nodes of a cluster what a supporter needs, within a time limit and without secrets.
 #[derive(Parser)]

@@ -142,7 +142,7 @@ impl ResourceAgent {
             }
             Err((exit, error)) => {
                 tracing::error!("{action}: {error:#}");
-                eprintln!("ocf-exit-reason:{}", fencelab_host::terminal::harmless(&format!("{error:#}")));
+                eprintln!("ocf-exit-reason:{}", fencelab_base::terminal::harmless(&format!("{error:#}")));
                 exit as u8
             }
         }

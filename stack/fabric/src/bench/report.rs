@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_base::statistics::median;
 use serde::{Deserialize, Serialize};
 
 use super::comparison_plan::PlannedComparison;
@@ -471,15 +472,6 @@ impl MeasuredCase {
     pub fn median(&self, figure: &str) -> Option<f64> {
         median(self.values(figure))
     }
-}
-
-/// Returns the median. For an even number of values, it is the mean of the middle two.
-#[must_use]
-pub fn median(mut values: Vec<f64>) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
-    let high = values.get(values.len() / 2).copied()?;
-    let low = values.get((values.len() - 1) / 2).copied()?;
-    Some(f64::midpoint(low, high))
 }
 
 impl RunFigures {

@@ -3,9 +3,8 @@
 //! Other work only makes a run slower. One good run therefore proves that the link is sound, while any number of bad
 //! runs proves nothing until the machines are known to have been fast enough.
 
+use fencelab_base::statistics::{RUNS_MIN, median};
 use serde::Serialize;
-
-use crate::bench::{RUNS_MIN, median};
 
 /// A smaller factor is no change.
 pub(super) const TOLERANCE: f64 = 1.25;

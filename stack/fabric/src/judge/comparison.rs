@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use fencelab_base::statistics::RUNS_MIN;
 use serde::Serialize;
 
 use super::baseline_notes::baseline_notes;
@@ -116,8 +117,8 @@ impl BaselineComparison {
                 comparison.notes.push(format!("{}: not in the baseline, so not judged.", new.full_title()));
             }
         }
-        if before.settings.repeat.min(now.settings.repeat) < bench::RUNS_MIN {
-            let why = format!("small changes, which need --repeat {} or more in both runs", bench::RUNS_MIN);
+        if before.settings.repeat.min(now.settings.repeat) < RUNS_MIN {
+            let why = format!("small changes, which need --repeat {} or more in both runs", RUNS_MIN);
             comparison.not_compared.push(why);
         }
         if now.is_incomplete() {

@@ -1,10 +1,12 @@
 //! Tells a running benchmark what to measure again, by the same rules that judge its report.
 
+use fencelab_base::statistics::RUNS_MIN;
+
 use super::comparison::BaselineComparison;
 use super::matrix::HostMatrix;
 use super::measured::Suspect;
 use super::settling::UnsettledFigure;
-use crate::bench::{FabricReport, OpenMeasurement, RUNS_MIN, RepeatAdvisor, RepeatStage, Repeatable};
+use crate::bench::{FabricReport, OpenMeasurement, RepeatAdvisor, RepeatStage, Repeatable};
 
 /// Once this many measurements are clearly worse, further ones that are as clear get only one series of repeats. The
 /// verdict is known by then, and one slow switch could otherwise keep a large cluster busy for hours.

@@ -1,5 +1,6 @@
 //! Compares single figures of a transport with those of a baseline.
 
+use fencelab_base::statistics::median;
 use serde::Serialize;
 
 use super::change::{CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, Judgement, TOLERANCE};
@@ -9,9 +10,7 @@ use super::loss::LossCount;
 use super::measured::{MeasuredTransport, Suspect, is_overworked};
 use super::wording::list;
 use super::{format_number, same_case};
-use crate::bench::{
-    DetectionTimes, FabricReport, MeasuredCase, Repeatable, SafeTimeout, TransportResults, median,
-};
+use crate::bench::{DetectionTimes, FabricReport, MeasuredCase, Repeatable, SafeTimeout, TransportResults};
 
 /// The comparison of one key figure of one transport.
 #[derive(Serialize)]

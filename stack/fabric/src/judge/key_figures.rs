@@ -1,7 +1,7 @@
 //! The few figures that matter to a cluster. They lead a report, decide its comparison with a baseline, and
 //! make up its history.
 
-use crate::bench::{BenchSettings, CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED, median};
+use crate::bench::{BenchSettings, CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED};
 
 use super::change::{CostKind, FigureRuns};
 use super::describe_load;
@@ -9,6 +9,7 @@ use super::loss::LossCount;
 use super::measured::MeasuredTransport;
 use super::replay::is_replayed;
 use TimeStatistic::{Delay, Tail, Turn};
+use fencelab_base::statistics::median;
 
 /// A figure of some cases. A baseline is compared in all of them, and a summary shows one.
 pub struct KeyFigure {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_base::statistics::median;
+
 use super::change::{CostKind, CostTarget, FabricChange, Judgement};
 use super::format_number;
 use super::loss::LossCount;
 use super::measured::{MeasuredTransport, Suspect, pair_losses, pair_runs};
 use super::place::{FaultPlace, SHARED_UPLINK};
 use super::wording::list;
-use crate::bench::{
-    FabricReport, HostPair, LoadKind, PARTNERS_MAX, PairProbe, Repeatable, TransportResults, median,
-};
+use crate::bench::{FabricReport, HostPair, LoadKind, PARTNERS_MAX, PairProbe, Repeatable, TransportResults};
 
 /// A pair stands out if even its best run is worse than a good pair by this factor.
 const STANDS_OUT: f64 = 1.5;

@@ -1,13 +1,15 @@
 //! Reads from a report what the rules need to judge a transport: how its hosts were doing, and the runs of its pairs.
 
+use fencelab_base::statistics::{RUNS_MIN, median};
+
 use super::busy_warning;
 use super::change::{
     CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement, best_run,
 };
 use super::loss::{self, LossCount};
 use crate::bench::{
-    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, RUNS_MIN,
-    Repeatable, TransportResults, median,
+    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, Repeatable,
+    TransportResults,
 };
 use crate::transport::{TransportKind, WaitMode};
 

@@ -2,8 +2,8 @@
 
 use crate::bench::{
     BULK_BYTES, CONTENDED, FabricReport, LoadKind, MeasuredCase, NodeFailure, TransportResults, UNCONTENDED,
-    median,
 };
+use fencelab_base::statistics::median;
 use serde::Serialize;
 
 use super::{evidence, replay};

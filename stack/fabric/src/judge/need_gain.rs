@@ -6,8 +6,9 @@
 //! below 1.25. If the interval reaches 1.25, the outcome is unknown. The outcome is also unknown if a transport on the
 //! slower side has failed.
 
-use crate::bench::{FabricReport, RatioInterval, TransportResults};
+use crate::bench::{FabricReport, TransportResults};
 use crate::transport::{TransportKind, WaitMode};
+use fencelab_base::statistics::RatioInterval;
 use serde::Serialize;
 
 use super::need::{ClusterNeed, Measurement, RunSource};

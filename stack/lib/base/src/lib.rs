@@ -11,10 +11,13 @@
 //! * [`hex`] converts between bytes and hexadecimal text.
 //! * [`shell`] quotes words for a shell.
 //! * [`spelling`] measures edit distances, for "did you mean" hints.
+//! * [`statistics`] has medians, and confidence intervals for their ratios.
+//! * [`terminal`] makes untrusted text safe to print.
 //! * [`parallel`] runs work on scoped threads.
 //! * [`sync`] locks a mutex that may be poisoned.
 //! * `process` runs child processes, and ends them with all that they start. It needs the feature of the same name.
 //! * `pty` has pseudo-terminals in place of serial ports. It needs the feature of the same name.
+//! * `stop` asks a run to end early. It needs the feature of the same name.
 //!
 //! Sans-I/O code must not use `atomic`, `input`, `parallel`, `process` or `pty`.
 
@@ -32,6 +35,10 @@ pub mod process;
 pub mod pty;
 pub mod shell;
 pub mod spelling;
+pub mod statistics;
+#[cfg(feature = "stop")]
+pub mod stop;
 pub mod sync;
+pub mod terminal;
 pub mod text;
 pub mod timeout;

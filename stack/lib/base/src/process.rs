@@ -7,6 +7,7 @@
 //! - [`tree`] keeps a command and all its descendants, in a process of its own.
 //! - [`foreground`] does the same for a command that shares the terminal and the input of this program.
 //! - [`trace`] notes the arguments of every program that a process starts.
+//! - [`program_folder`] finds a temporary folder from which programs can run.
 //! - [`hold_up`] measures the time that processes lose to a busy machine.
 
 pub mod foreground;
@@ -15,6 +16,7 @@ pub mod hold_up;
 pub mod leftovers;
 pub mod orphans;
 mod procfs;
+pub mod program_folder;
 pub mod trace;
 pub mod tree;
 

@@ -14,6 +14,7 @@ use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
 use fencelab_agents::Invocation;
+use fencelab_base::process::program_folder;
 use fencelab_clock::{Clock, VirtualTime};
 use fencelab_devices::DeviceSpec;
 use fencelab_serve::DeviceHandle;
@@ -45,7 +46,7 @@ use fencelab_exec::process::{self, ProcessOutput, ProgramCall};
 use fencelab_exec::sandbox::{Sandbox, agents};
 use fencelab_exec::trust::CA_VARIABLES;
 use fencelab_exec::warm::WarmAgents;
-use fencelab_exec::{programs, proxies, testability};
+use fencelab_exec::{proxies, testability};
 
 /// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
@@ -137,7 +138,7 @@ impl AgentRunner {
     /// # Errors
     /// The system refuses threads or a temporary folder.
     pub fn new(warm: bool) -> io::Result<Self> {
-        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir_in(programs::temp_dir())?;
+        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir_in(program_folder::temp_dir())?;
         let mut caller = Self::in_folder(owner.path())?;
         write_program(&caller.script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
         std::fs::write(&caller.authority, fencelab_serve::authority_certificate()?)?;

@@ -29,6 +29,7 @@ use crate::execution::emulation::DeviceSnapshot;
 use crate::execution::known_runs::KnownRun;
 use crate::execution::loopback::ProcessEnvironment;
 use crate::execution::rack::forward_commands;
+use crate::execution::run_error::RunError;
 use crate::execution::stop::CaseCutoff;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
@@ -128,13 +129,18 @@ impl std::fmt::Debug for ClientOutput {
 pub(crate) enum ClientFailure {
     /// It has to run in real time.
     Ungoverned(Ungoverned),
-    /// It could not be run, or was interrupted.
-    NotRun(String),
+    Failed(RunError),
+}
+
+impl ClientFailure {
+    pub(crate) fn not_run(why: String) -> Self {
+        Self::Failed(RunError::NotRun(why))
+    }
 }
 
 impl From<io::Error> for ClientFailure {
     fn from(error: io::Error) -> Self {
-        Self::NotRun(error.to_string())
+        Self::not_run(error.to_string())
     }
 }
 
@@ -221,7 +227,7 @@ impl ClientRunner<'_> {
 
         time.block_on(async {
             let PreparedClient { mut command, words, input, endpoints, terminal, sandbox } =
-                self.client.prepare(&devices, &launcher).map_err(ClientFailure::NotRun)?;
+                self.client.prepare(&devices, &launcher).map_err(ClientFailure::not_run)?;
             if let Some(script) = self.followed {
                 command.envs(script.prepare_elsewhere(folder.path(), self.case.forced)?);
             }
@@ -238,7 +244,9 @@ impl ClientRunner<'_> {
             } else if !time.clock().is_virtual() {
                 await_last_input(&endpoints).await;
             }
-            output.blocked = sandbox.blocked()?;
+            output.blocked = sandbox
+                .blocked()
+                .map_err(|error| ClientFailure::Failed(RunError::Unwatched(error.to_string())))?;
 
             let result = self.result(exit, folder.path());
             let mut others = Vec::new();
@@ -346,14 +354,14 @@ impl ClientRunner<'_> {
         let warm = self.warm.filter(|_| clock.is_virtual());
         let started = ClientProcess::start((command, words, sandbox), warm, input, clock).await;
         let (mut child, streams) =
-            started.map_err(|error| ClientFailure::NotRun(format!("cannot run {program}: {error}")))?;
+            started.map_err(|error| ClientFailure::not_run(format!("cannot run {program}: {error}")))?;
         let ClientStreams { open_input, stdout, stderr, is_unattended } = streams;
 
         let leader = child.id();
         let status = tokio::select! {
             status = clock.govern(leader, self.wait(&mut child, devices, clock)) => status,
             () = wait_after_divergence(devices), if !clock.is_virtual() && is_unattended => Ok(None),
-            () = self.cutoff.wait() => return Err(ClientFailure::NotRun(format!("{program} was interrupted"))),
+            () = self.cutoff.wait() => return Err(ClientFailure::not_run(format!("{program} was interrupted"))),
         };
         let ended = clock.now();
         let status = status.map_err(ClientFailure::Ungoverned)?.transpose()?;
@@ -380,7 +388,7 @@ impl ClientRunner<'_> {
             lacked_input: clock.is_virtual() && (open_input.is_some() || may_have_asked),
         };
         match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
-            Some(why) => Err(ClientFailure::NotRun(format!("cannot run {program}: {why}"))),
+            Some(why) => Err(ClientFailure::not_run(format!("cannot run {program}: {why}"))),
             None => Ok((exit, ended, output)),
         }
     }

@@ -228,8 +228,8 @@ impl<'a> CaseRack<'a> {
         let result =
             runner.run_on(&time, devices, others, self.settings.record).map_err(|failure| match failure {
                 ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
-                ClientFailure::NotRun(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
-                ClientFailure::NotRun(why) => io::Error::other(why).into(),
+                ClientFailure::Failed(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
+                ClientFailure::Failed(why) => io::Error::other(why).into(),
             })?;
         let outcome = command.judge_others(position, &result);
         let ClientRun { mut run, output, mut known, .. } = result;

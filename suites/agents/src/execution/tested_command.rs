@@ -22,6 +22,7 @@ use crate::execution::client::{
 };
 use crate::execution::discovery::AgentUnderTest;
 use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::run_error::RunError;
 use crate::execution::shown_login;
 use crate::execution::stop::{CaseCutoff, StopHandle};
 use crate::execution::tested_device::TestedDevice;
@@ -125,7 +126,7 @@ impl TestedCommand {
     ///
     /// # Errors
     /// The command cannot be started, or was interrupted.
-    pub fn try_once(&mut self, stop: &StopHandle) -> Result<HealthyRun, String> {
+    pub fn try_once(&mut self, stop: &StopHandle) -> Result<HealthyRun, RunError> {
         let power = job::usual_start(self.action());
         let mut result = self.run_healthy(power, stop)?;
         // A command may stop at the first device that refuses it.
@@ -139,12 +140,17 @@ impl TestedCommand {
         Ok(HealthyRun::of(result))
     }
 
-    fn run_healthy(&self, power: Power, stop: &StopHandle) -> Result<ClientRun, String> {
+    fn run_healthy(&self, power: Power, stop: &StopHandle) -> Result<ClientRun, RunError> {
         self.run_with(power, None, stop)
     }
 
     /// Runs the command. Only the first device has a fault, if there is one.
-    fn run_with(&self, power: Power, fault: Option<&Fault>, stop: &StopHandle) -> Result<ClientRun, String> {
+    fn run_with(
+        &self,
+        power: Power,
+        fault: Option<&Fault>,
+        stop: &StopHandle,
+    ) -> Result<ClientRun, RunError> {
         let processes = ProcessEnvironment::new(false, false).map_err(|error| error.to_string())?;
         let first = &self.devices[0];
         let runner = ClientRunner {
@@ -163,7 +169,7 @@ impl TestedCommand {
             match runner.run(&clock, first.create(power, 1, fault), self.other_devices(0, power)) {
                 Ok(result) => return Ok(result),
                 Err(ClientFailure::Ungoverned(why)) => clock = RunClock::Real(why.to_string()),
-                Err(ClientFailure::NotRun(why)) => return Err(why),
+                Err(ClientFailure::Failed(why)) => return Err(why),
             }
         }
     }

@@ -4,7 +4,7 @@ A sound agent shows that a device can be fenced without a finding. It is a subcl
 and implements `state`, `order` and `plugs`, and it ends with `sys.exit(MyAgent.main())`. The variable `LIE` plants one
 of its `LIES`, which the search must then find. `accepted-is-done` needs no code: the agent only lists it.
 
-`NAME.toml` beside an agent tells lab/tests/peers/sound.rs what to run:
+`NAME.toml` beside an agent tells lab/agents/tests/peers/sound.rs what to run:
 
     agent  = "fence_sound_aws"
     device = "aws/ec2"

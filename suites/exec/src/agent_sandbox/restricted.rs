@@ -33,7 +33,7 @@ pub struct StoredParts {
 /// Restricts all programs that are started with `environment`: they can write only to private temporary folders, and
 /// see neither the user's secrets nor the sockets and devices of the machine. An earlier restriction is extended.
 ///
-/// A program without a [helper](crate::sandbox::run_helper) isolates no agent, so this does nothing there.
+/// A program without a [helper](crate::sandbox::run_helper) starts no agent outside of our own tests, so this does nothing there.
 ///
 /// # Errors
 /// This machine has neither user namespaces nor Landlock.

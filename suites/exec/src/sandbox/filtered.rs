@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, LazyLock, OnceLock};
 
+use fencelab_base::process::program_folder::suits_programs;
 use fencelab_serve::{Network, Redirect, SocketList};
 use serde::{Deserialize, Serialize};
 
@@ -46,7 +47,7 @@ use super::{
 };
 use crate::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
 use crate::namespaces::step;
-use crate::programs::{is_program, suits_programs};
+use crate::programs::is_program;
 
 /// The compiled `preload/redirect.rs`. It is empty on a system without the GNU C library.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/redirect.so"));

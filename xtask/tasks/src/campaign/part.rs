@@ -225,19 +225,20 @@ fn quorum_scenarios(size: CampaignSize) -> anyhow::Result<()> {
 }
 
 fn long_tests() -> SharedBuild {
-    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
+    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Cluster, CiPart::Fabric])
 }
 
 fn run_long_tests() -> anyhow::Result<()> {
     let build = long_tests();
     build.compile("long: build")?;
     build.list_tests("long: list")?;
-    let selection = ["--profile=long", "--ignore-default-filter", "--filterset=not default()"];
+    let selection =
+        ["--profile=long", "--ignore-default-filter", "--filterset=not default() and not binary(scenarios)"];
     run("long: tests", SharedBuild::nextest()?.args(selection))
 }
 
 fn matrix() -> SharedBuild {
-    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
+    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Cluster, CiPart::Fabric])
 }
 
 /// Runs all tests in full, in the two builds that CI uses too.

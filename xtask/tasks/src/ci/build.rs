@@ -55,6 +55,13 @@ impl SharedBuild {
         run(name, &mut command)
     }
 
+    /// Builds only the programs and the examples, which tests start.
+    pub(crate) fn compile_programs(&self, name: &str) -> anyhow::Result<()> {
+        let mut command = linting(cargo());
+        command.args(["build", "--workspace", "--bins", "--examples", "--test=tidy"]);
+        run(name, command.args(self.options()))
+    }
+
     /// Runs the unit tests that `cargo test` leaves out because they are behind the features `corosync` and `verbs`.
     pub(crate) fn test_features(&self, name: &str) -> anyhow::Result<()> {
         let mut command = linting(cargo());
@@ -66,9 +73,14 @@ impl SharedBuild {
 
     /// Writes the list of the test programs. With it, nextest does not wait for the lock of cargo, which `docs` holds.
     pub(crate) fn list_tests(&self, name: &str) -> anyhow::Result<()> {
+        let targets = test_targets(self.parts.iter().copied());
+        self.list_selected_tests(name, &Vec::from_iter(targets.chain(["--workspace".to_owned()])))
+    }
+
+    /// Like [`Self::list_tests`], for the packages and the targets that these options of cargo select.
+    pub(crate) fn list_selected_tests(&self, name: &str, selection: &[String]) -> anyhow::Result<()> {
         let mut nextest = linting(tools::NEXTEST.command()?);
-        nextest.args(["nextest", "list", "--workspace"]).args(self.options());
-        nextest.args(test_targets(self.parts.iter().copied()));
+        nextest.args(["nextest", "list"]).args(self.options()).args(selection);
         nextest.args(["--list-type", "binaries-only", "--message-format", "json"]);
         fs::create_dir_all(tools::own_root())?;
         run(name, nextest.stdout(File::create(test_list())?))
@@ -92,13 +104,16 @@ impl SharedBuild {
     }
 
     /// Runs the scenarios of `suites/cluster/scripts` among the listed tests.
-    pub(crate) fn run_scenarios(name: &str) -> anyhow::Result<()> {
+    pub(crate) fn run_scenarios(name: &str, filters: &[String]) -> anyhow::Result<()> {
         // The tests use sudo too, but cannot ask for a password.
         run(&format!("{name}: root"), &mut as_root("true"))?;
         let mut nextest = tools::NEXTEST.command()?;
         run(
             name,
-            nextest.args(["nextest", "run", "--profile=scenarios", "--binaries-metadata"]).arg(test_list()),
+            nextest
+                .args(["nextest", "run", "--profile=scenarios", "--binaries-metadata"])
+                .arg(test_list())
+                .args(filters),
         )
     }
 }

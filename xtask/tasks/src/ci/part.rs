@@ -46,7 +46,7 @@ impl CiPart {
             }
             Self::Lab => &["peers"],
             Self::Cluster => &["cluster", "scenarios"],
-            Self::Fabric => &["fabric"],
+            Self::Fabric => &["fabric", "loopback", "simulations"],
             Self::Test | Self::Lint | Self::Packages => &[],
         }
     }

@@ -55,7 +55,7 @@ pub(super) const ALL: StepTree = InOrder(&[
             // Both mostly wait, and are sensitive to load.
             SideBySide(&[
                 Step("pacemaker", &[Cluster], |name, _| stack::pacemaker(name)),
-                Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name)),
+                Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name, &[])),
             ]),
         ]),
     ]),

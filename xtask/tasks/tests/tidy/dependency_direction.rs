@@ -9,7 +9,7 @@ use crate::workspace::{files, metadata, read};
 
 /// Each folder of crates, with the folders whose crates they may use in a normal build. The first row that fits counts.
 ///
-/// Only `lab`, `benches`, `suites/check`, `suites/cluster` and `suites/drill` may use the cluster or the fabric, so somebody who tests agents need not read them.
+/// No crate for agents and devices may use the cluster or the fabric, and no product's verbs may use those of another.
 /// `devices` and `stack/agents` must not use each other, so that they meet only through bytes.
 const ALLOWED: &[(&str, &[&str])] = &[
     ("stack/lib", &["stack/lib"]),
@@ -28,7 +28,38 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "suites/drill",
         &["stack/lib", "stack/cluster", "devices", "suites/agents", "suites/check", "suites/exec"],
     ),
-    ("lab", &["stack", "transcripts", "recorder", "devices", "suites"]),
+    ("lab/common", &["stack/lib"]),
+    ("lab/corpus", &["stack/lib", "recorder", "devices", "suites/agents", "lab/common"]),
+    (
+        "lab/agents",
+        &[
+            "stack/lib",
+            "transcripts",
+            "recorder",
+            "devices",
+            "suites/agents",
+            "suites/exec",
+            "suites/hardware",
+            "lab/common",
+            "lab/corpus",
+        ],
+    ),
+    (
+        "lab/cluster",
+        &[
+            "stack/lib",
+            "stack/agents",
+            "stack/cluster",
+            "transcripts",
+            "recorder",
+            "devices",
+            "suites",
+            "lab/common",
+            "lab/corpus",
+        ],
+    ),
+    ("lab/fabric", &["stack/lib", "stack/fabric", "transcripts", "recorder", "lab/common"]),
+    ("lab", &["stack", "transcripts", "recorder", "devices", "suites", "lab"]),
     ("benches", &["stack", "transcripts", "recorder", "devices", "suites", "benches", "xtask"]),
     ("xtask/survey", &["stack/lib", "suites/agents"]),
     ("xtask", &["stack/lib", "xtask"]),
@@ -63,9 +94,11 @@ fn no_crate_uses_one_that_the_design_does_not_allow() {
     }
 }
 
+/// The exception is the program, which stands above its products so that `cargo install --path lab` finds it.
 #[test]
 fn no_crate_lies_inside_another() {
-    let folders = crate_folders(&metadata());
+    let mut folders = crate_folders(&metadata());
+    folders.remove(Path::new("lab"));
     for inner in folders.keys() {
         let outer = inner.ancestors().skip(1).find(|outer| folders.contains_key(*outer));
         assert_eq!(outer, None, "{inner:?} lies inside another crate");

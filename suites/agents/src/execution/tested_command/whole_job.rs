@@ -5,6 +5,7 @@ use fencelab_devices::Power;
 use fencelab_devices::fault::{Fault, FaultKind};
 
 use super::{HealthyRun, TestedCommand};
+use crate::execution::run_error::RunError;
 use crate::execution::stop::StopHandle;
 use crate::model::case::Action;
 use crate::model::job;
@@ -14,7 +15,7 @@ impl TestedCommand {
     ///
     /// # Errors
     /// The command was interrupted.
-    pub fn find_whole_job(&mut self, first: HealthyRun, stop: &StopHandle) -> Result<HealthyRun, String> {
+    pub fn find_whole_job(&mut self, first: HealthyRun, stop: &StopHandle) -> Result<HealthyRun, RunError> {
         self.add_skipped_servers(&first);
         let mut run = self.find_restart(first, stop)?;
         self.find_triggers(&mut run, stop)?;
@@ -35,7 +36,7 @@ impl TestedCommand {
     }
 
     /// Makes a restart the job of each device that was recorded while its server was off, if the command restarts a running one.
-    fn find_restart(&mut self, first: HealthyRun, stop: &StopHandle) -> Result<HealthyRun, String> {
+    fn find_restart(&mut self, first: HealthyRun, stop: &StopHandle) -> Result<HealthyRun, RunError> {
         if !self.devices.iter().any(|it| !it.is_fallback && it.writes.action() == Some(Action::On.name())) {
             return Ok(first);
         }
@@ -58,7 +59,7 @@ impl TestedCommand {
     }
 
     /// Finds, for each fallback, a fault of the first device that makes the command succeed through that fallback.
-    fn find_triggers(&mut self, run: &mut HealthyRun, stop: &StopHandle) -> Result<(), String> {
+    fn find_triggers(&mut self, run: &mut HealthyRun, stop: &StopHandle) -> Result<(), RunError> {
         let power = job::usual_start(self.action());
         for fault in [FaultKind::Drop, FaultKind::NotDone].map(Fault::new) {
             if self.devices.iter().all(|device| !device.is_fallback || device.trigger.is_some()) {

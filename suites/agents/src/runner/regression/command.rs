@@ -18,6 +18,7 @@ use crate::execution::client::{
 };
 use crate::execution::discovery::AgentUnderTest;
 use crate::execution::loopback::ProcessEnvironment;
+use crate::execution::run_error::RunError;
 use crate::execution::stop::{CaseCutoff, StopHandle};
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
@@ -53,7 +54,7 @@ pub(super) fn replay(
     client: &dyn ClientCommand,
     (processes, stop): (&ProcessEnvironment, &StopHandle),
     settings: &ReplaySettings,
-) -> Result<ReplayedAction, String> {
+) -> Result<ReplayedAction, RunError> {
     let recorded = &job.recorded;
     let case = recorded.plain_case(&*job.replay_device()?, &job.subject);
     let took = Duration::try_from_secs_f64(recorded.took().as_secs_f64() * settings.slowdown * 2.0);
@@ -80,7 +81,7 @@ pub(super) fn replay(
             }
             Ok(replayed) => return Ok(replayed),
             Err(ClientFailure::Ungoverned(why)) => why.to_string(),
-            Err(ClientFailure::NotRun(why)) => return Err(why),
+            Err(ClientFailure::Failed(why)) => return Err(why),
         });
     }
 }
@@ -109,7 +110,7 @@ fn run_and_judge(
 ) -> Result<ReplayedAction, ClientFailure> {
     let jobs = Vec::from_iter([job].into_iter().chain(&job.rack));
     let devices = jobs.iter().map(|job| create_device(job, settings));
-    let mut devices: Vec<Device> = devices.collect::<Result<_, _>>().map_err(ClientFailure::NotRun)?;
+    let mut devices: Vec<Device> = devices.collect::<Result<_, _>>().map_err(ClientFailure::not_run)?;
     let ClientRun { run, output, others, .. } =
         runner.run(&clock, devices.remove(0), OtherDevices { position: 0, devices })?;
 
@@ -133,7 +134,7 @@ fn run_and_judge(
     });
     let deciding = judged
         .min_by_key(rank_as_cause)
-        .ok_or_else(|| ClientFailure::NotRun("there is no device".to_owned()))?;
+        .ok_or_else(|| ClientFailure::not_run("there is no device".to_owned()))?;
     Ok(ReplayedAction { output: Some(output), ..deciding })
 }
 

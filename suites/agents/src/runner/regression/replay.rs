@@ -15,6 +15,7 @@ pub use super::verdict::ActionVerdict;
 pub use crate::execution::client::{ClientCommand, ClientOutput, ClientSettings, PreparedClient};
 use crate::execution::loopback::ProcessEnvironment;
 use crate::execution::parallel::run_queues;
+pub use crate::execution::run_error::RunError;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 use crate::model::required::PLUG;
@@ -70,7 +71,7 @@ impl<'a> Replayer<'a> {
     ///
     /// # Errors
     /// The agent could not be run.
-    pub fn replay(&self, job: &ReplayJob, settings: &ReplaySettings) -> Result<ReplayedAction, String> {
+    pub fn replay(&self, job: &ReplayJob, settings: &ReplaySettings) -> Result<ReplayedAction, RunError> {
         if let Some(client) = &job.command {
             return super::command::replay(job, &**client, (&self.processes, &self.plan.stop), settings);
         }
@@ -83,7 +84,7 @@ impl<'a> Replayer<'a> {
         {
             let missing = missing_needs(program, &job.subject.environment);
             if !missing.is_empty() {
-                return Err(MissingNeed::describe(&missing));
+                return Err(MissingNeed::describe(&missing).into());
             }
         }
 
@@ -91,7 +92,7 @@ impl<'a> Replayer<'a> {
         let verdict = ActionVerdict::on_replay(&job.recorded, &played.run, &plug);
         if verdict != ActionVerdict::AsRecorded && lacks_plug(job) {
             return Err("the recording names no plug; mark it with `fencelab import FILE --action ACTION --plug PLUG`"
-                .to_owned());
+                .to_owned().into());
         }
 
         let verdict = verdict.require_evidence(&played.run);
@@ -115,7 +116,7 @@ impl<'a> Replayer<'a> {
         jobs: &[ReplayJob],
         settings: &ReplaySettings,
         on_progress: &mut dyn FnMut(&RunProgress),
-    ) -> Vec<Result<ReplayedAction, String>> {
+    ) -> Vec<Result<ReplayedAction, RunError>> {
         let results = vec![OnceLock::new(); jobs.len()];
         let (builtin, external) =
             jobs.iter().zip(&results).partition(|(job, _)| job.subject.agent.is_builtin());
@@ -135,7 +136,7 @@ impl<'a> Replayer<'a> {
         );
         results
             .into_iter()
-            .map(|slot| slot.into_inner().unwrap_or_else(|| Err("interrupted".to_owned())))
+            .map(|slot| slot.into_inner().unwrap_or_else(|| Err("interrupted".to_owned().into())))
             .collect()
     }
 }
@@ -150,7 +151,7 @@ fn lacks_plug(job: &ReplayJob) -> bool {
         && !metadata.parameters.contains_key("port_as_ip")
 }
 
-fn progress(results: &[OnceLock<Result<ReplayedAction, String>>], done: f64) -> RunProgress {
+fn progress(results: &[OnceLock<Result<ReplayedAction, RunError>>], done: f64) -> RunProgress {
     let ended = results.iter().filter_map(OnceLock::get);
     let differing = ended
         .clone()

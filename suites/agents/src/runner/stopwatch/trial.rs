@@ -8,6 +8,7 @@ use fencelab_devices::Power;
 use super::RunTiming;
 use crate::check::every_action::steady_message;
 use crate::execution::discovery::AgentUnderTest;
+use crate::execution::run_error::RunError;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 use crate::model::run::{AgentExit, AgentRun};
@@ -102,7 +103,7 @@ pub struct TranscriptAction<'a> {
     /// The action with its agent.
     pub job: ReplayJob,
     /// The result of the first play, if the caller has it already.
-    pub first: Cell<Option<Result<ReplayedAction, String>>>,
+    pub first: Cell<Option<Result<ReplayedAction, RunError>>>,
 }
 
 impl TimedAction for TranscriptAction<'_> {
@@ -112,7 +113,9 @@ impl TimedAction for TranscriptAction<'_> {
 
     fn play(&self, settings: &ReplaySettings) -> Result<Trial, String> {
         let first = self.first.take().filter(|_| !(settings.infers_options && self.job.has_own_call()));
-        let replayed = first.unwrap_or_else(|| self.replayer.replay(&self.job, settings))?;
+        let replayed = first
+            .unwrap_or_else(|| self.replayer.replay(&self.job, settings))
+            .map_err(|error| error.to_string())?;
         let has_right_exit = match replayed.verdict {
             ActionVerdict::AsRecorded | ActionVerdict::Lies(_) => true,
             ActionVerdict::Undecided(why) => return Err(why),

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
+use fencelab_base::process::program_folder::suits_programs;
 use fencelab_base::sync::lock;
 use nix::errno::Errno;
 use nix::libc;
@@ -22,7 +23,6 @@ use super::file_policy::{NAME_CACHE, is_special, names_descriptor};
 use super::listener::{Answer, Question};
 use super::supervisor::{self, Policy, Supervisor};
 use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_listener};
-use crate::programs::suits_programs;
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
 use crate::sandbox::channels::DEAD_SOCKET_MODE;
 use crate::sandbox::{BlockedAttempts, HostWatch, OtherHost, Reach};

@@ -5,8 +5,9 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use fencelab_base::terminal;
 use fencelab_cib::{Element, decode_xml, load};
-use fencelab_host::{file, terminal};
+use fencelab_host::file;
 
 use crate::transaction::FileTransaction;
 

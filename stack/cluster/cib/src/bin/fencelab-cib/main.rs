@@ -11,9 +11,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail, ensure};
 use clap::Parser;
+use fencelab_base::terminal::{harmless, harmless_lines};
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{COUNTERS, CibErrorKind, Error, cman, ldap, load, patch};
-use fencelab_host::terminal::{harmless, harmless_lines};
 
 use files::{print, read};
 use transaction::FileTransaction;

@@ -8,8 +8,8 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use fencelab_base::terminal::harmless_lines;
 use fencelab_host::server::DeadlineSocket;
-use fencelab_host::terminal::harmless_lines;
 use fencelab_ticket::wire::{ClientReply, ClientRequest, RequestStatus, TicketRequest};
 
 use crate::site::{MemberContext, clock, read_message};

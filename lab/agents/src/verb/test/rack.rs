@@ -1,0 +1,203 @@
+//! Finds the emulated devices on which a recorded command works, and its job on each.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use fencelab_common::exit::{ExitKind, VerbError};
+use fencelab_common::terminal::{harmless, print_notice};
+use fencelab_learn::RecordedJob;
+use fencelab_suites::{
+    Action, CommandPromise, DeviceVisit, HealthyRun, StopHandle, TestedCommand, TestedDevice, shell_quote,
+};
+use fencelab_transcript::actions::{ActionKind, MarkedAction};
+
+use super::drafts::RecordedDevices;
+use crate::verb::replay::{ChosenRecording, RackClient};
+use crate::wire_marks;
+
+/// A command that has worked on its healthy devices.
+pub(super) struct WorkingCommand {
+    pub(super) command: TestedCommand,
+    pub(super) run: HealthyRun,
+    /// The real time of that run.
+    pub(super) took: Duration,
+}
+
+/// What the user has asked to test.
+pub(super) struct RecordedRack<'a> {
+    pub(super) recordings: &'a [ChosenRecording],
+    pub(super) promise: CommandPromise,
+    /// The recording or the folder, as the user has named it.
+    pub(super) path: &'a str,
+    pub(super) words: &'a [String],
+}
+
+impl RecordedRack<'_> {
+    /// Tries the command on the most faithful device for each recording, and then on the next ones until it works. The
+    /// drafts are written below `folder`.
+    pub(super) fn find_devices(&self, folder: &Path, stop: &StopHandle) -> Result<WorkingCommand, VerbError> {
+        self.recordings.iter().try_for_each(check_success)?;
+        let mut sources =
+            Vec::from_iter(self.recordings.iter().map(|it| RecordedDevices::new(folder, it, self.promise)));
+        let first = self.recordings.iter().zip(&mut sources).map(|(recording, source)| {
+            next_device(recording, source, "").ok_or_else(|| match marked_switch(recording) {
+                Some(_) => source.explain_lack(self.path, self.words),
+                None => self.nothing_to_test(recording),
+            })
+        });
+        let devices: Vec<TestedDevice> = first.collect::<Result<_, _>>()?;
+        if devices.iter().all(|device| device.is_fallback || device.writes.is_empty()) {
+            return Err(self.nothing_to_test(&self.recordings[0]));
+        }
+
+        let client = RackClient::new(self.recordings.iter().map(|it| Arc::clone(&it.client)).collect());
+        let mut command = TestedCommand::new(client.clone(), devices, self.promise);
+        let mut first_failure = None;
+        loop {
+            let begun = Instant::now();
+            let run = command.try_once(stop).map_err(|why| client.failure(&why))?;
+            check_blocked(&run)?;
+            // A device that the command never tries to reach is left out of its job, which the test reports.
+            let visits = command.devices.iter().zip(&run.visits);
+            // Among different jobs, a server that is to go on is on already.
+            let is_mixed = command.action() == Action::Call;
+            let idle = visits.clone().position(|(it, visit)| {
+                let has_work = !(it.writes.is_empty() || is_mixed && it.writes.action() == Some("on"));
+                visit.made_contact && visit.writes.is_empty() && has_work
+            });
+            if run.exit.is_success()
+                && idle.is_none()
+                && run.visits.iter().any(|visit| !visit.writes.is_empty())
+            {
+                for ((device, recording), visit) in
+                    command.devices.iter_mut().zip(self.recordings).zip(&run.visits)
+                {
+                    complete_marked_job(device, recording, visit);
+                }
+                let took = begun.elapsed();
+                for (recording, source) in self.recordings.iter().zip(&sources) {
+                    for why in &source.rejections {
+                        print_notice(harmless(&format!("{} is replayed, because {why}", recording.name)));
+                    }
+                }
+                let run = command.find_whole_job(run, stop).map_err(|why| client.failure(&why))?;
+                return Ok(WorkingCommand { command, run, took });
+            }
+
+            let failure = first_failure.take().unwrap_or_else(|| self.explain_failure(&command, &run, idle));
+            let how = match idle {
+                Some(_) => "the command sent it no power command".to_owned(),
+                None => format!("the command did not work on it ({})", run.exit),
+            };
+            let mut suspects = idle.into_iter().chain(0..sources.len());
+            match suspects
+                .find_map(|at| Some((at, next_device(&self.recordings[at], &mut sources[at], &how)?)))
+            {
+                Some((at, device)) => command.devices[at] = device,
+                None => return Err(failure),
+            }
+            first_failure = Some(failure);
+        }
+    }
+
+    fn nothing_to_test(&self, recording: &ChosenRecording) -> VerbError {
+        let (name, advice) = (&recording.recording.name, wire_marks::advice(Path::new(self.path), false));
+        VerbError::new(
+            ExitKind::Input,
+            format!("{name} shows no off, on or reboot, so there is nothing to test. {advice}"),
+        )
+    }
+
+    /// Either the command or an emulated device is at fault, and only a replay can tell which.
+    fn explain_failure(&self, command: &TestedCommand, run: &HealthyRun, idle: Option<usize>) -> VerbError {
+        let what = match idle {
+            Some(at) if command.devices.len() > 1 => {
+                format!("{} got no power command from it ({})", command.devices[at].name, run.exit)
+            }
+            None if run.visits.iter().any(|visit| !visit.writes.is_empty()) => {
+                format!("it failed ({})", run.exit)
+            }
+            _ => format!("the device got no power command from it ({})", run.exit),
+        };
+        let output = String::from_utf8_lossy(&run.output.stderr);
+        let last_line = output.lines().rfind(|line| !line.trim().is_empty());
+        let quote = last_line
+            .map(|line| format!(" Its last message was: {}", harmless(&command.mask(line))))
+            .unwrap_or_default();
+        let words = format!(
+            "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
+             `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \
+             --credentials FILE. If it needs a Unix socket, add --allow-socket PATH.{quote}",
+            shell_quote(self.path)
+        );
+        VerbError::new(ExitKind::Untested, words)
+    }
+}
+
+fn check_success(chosen: &ChosenRecording) -> Result<(), VerbError> {
+    let Some(code @ 1..) = chosen.recording.transcript.actions().first().and_then(MarkedAction::exit) else {
+        return Ok(());
+    };
+    let name = &chosen.recording.name;
+    let words = format!(
+        "the command in {name} failed with exit code {code}; the test needs a recording of a successful run"
+    );
+    Err(VerbError::new(ExitKind::Input, words))
+}
+
+/// Returns the action that the marks of a recording name, with their plug.
+fn marked_switch(chosen: &ChosenRecording) -> Option<(ActionKind, Option<String>)> {
+    let actions = chosen.recording.transcript.actions();
+    actions.first().filter(|it| it.kind().switches()).map(|it| (it.kind(), it.plug().map(str::to_owned)))
+}
+
+/// Returns the next device for a recording. If that device cannot say what the recorded requests do, the marks do.
+fn next_device(
+    chosen: &ChosenRecording,
+    source: &mut RecordedDevices,
+    failure: &str,
+) -> Option<TestedDevice> {
+    let spec = source.next_device(failure)?;
+    let settings = Arc::clone(&chosen.client.settings);
+    let mut device =
+        TestedDevice::new(chosen.name.clone(), settings, chosen.recording.transcript.clone(), spec);
+    device.is_fallback = chosen.is_fallback;
+    if let Some((kind, plug)) = marked_switch(chosen).filter(|_| device.writes.commands.is_empty()) {
+        let plant = &device.spec.plant;
+        let plug =
+            plug.filter(|plug| plant.index(plug).is_some()).or(plant.plugs.first().map(|it| it.0.clone()));
+        device.writes.commands = RecordedJob::of_action(kind, &plug.unwrap_or_default()).commands;
+        device.is_marked = true;
+    }
+    Some(device)
+}
+
+/// Marks name neither the kind of a power command nor always the plug, so those come from the run on the healthy device.
+/// A command that switches another plug than the marked one, or does another action, still fails.
+fn complete_marked_job(device: &mut TestedDevice, chosen: &ChosenRecording, visit: &DeviceVisit) {
+    let Some((kind, plug)) = marked_switch(chosen).filter(|_| device.is_marked) else { return };
+    let plug = plug.filter(|plug| device.spec.plant.index(plug).is_some());
+    let mut done = visit.writes.clone();
+    done.commands.retain(|(_, switched)| plug.as_ref().is_none_or(|marked| marked == switched));
+
+    if done.action() == device.writes.action() {
+        device.writes.commands = done.commands;
+    } else if let Some(switched) = done.plugs().first() {
+        device.writes.commands = RecordedJob::of_action(kind, switched).commands;
+    }
+}
+
+fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
+    let blocked = &run.output.blocked;
+    let words = match blocked.host_list() {
+        Some(hosts) => format!(
+            "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \
+             command with a --device for each, and test their folder. If it is a service such as a vault, add --host-network"
+        ),
+        None if blocked.changes.is_empty() && blocked.channels.is_empty() => return Ok(()),
+        // No case could be judged, because the blocked attempt may supply an exit code that the script forgets.
+        None => format!("the command was not tested: {}", blocked.describe_paths().join("; ")),
+    };
+    Err(VerbError::new(ExitKind::Untested, words))
+}

@@ -1,9 +1,0 @@
-//! Tests of recording consoles: real clients and ClusterLabs' agents talk through the proxy to an emulated
-//! device.
-
-mod agents;
-mod device;
-mod people;
-mod replay;
-mod serial;
-mod ssh;
