@@ -8,13 +8,16 @@
 //! goodbye that the recording lacks is not a deviation, because it is chance whether it arrives when an agent
 //! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
+mod answers;
 mod candidates;
 mod commands;
 mod frame_ids;
 mod frames;
+mod input;
 pub mod login;
 mod other_words;
 mod overtaking;
+mod refusals;
 pub mod script;
 mod steps;
 mod talk;
@@ -26,24 +29,23 @@ use std::time::Duration;
 use fencelab_secrets::SecretMasker;
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use self::candidates::Typing;
-use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
+use self::answers::has_ended;
+use self::script::{ConsoleRecording, ConsoleScript};
 use self::steps::{ConsoleStep, steps};
-use self::talk::{KeyComparison, ReplayConnection, quoted};
+use self::talk::ReplayConnection;
 use crate::credentials::Credentials;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
-    RequestHandler, TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener, to,
 };
 use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
 use crate::replay::marks;
-use crate::replay::playback::{Matcher, Playback, PlayedRequest, StrayRequest};
+use crate::replay::playback::Playback;
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::{ConsoleCarrier, FaceTransport};
-use crate::wording;
 
 /// The endpoint that replays a console transcript.
 #[derive(Debug)]
@@ -282,174 +284,6 @@ impl ConsolePlayer {
         }
     }
 
-    /// Handles bytes from a client. No bytes mean that it has disconnected.
-    fn receive(
-        &mut self,
-        now: Duration,
-        peer: SocketAddr,
-        input: Option<StreamInput>,
-        context: &mut FaceContext<'_>,
-    ) -> Vec<FaceReply> {
-        let Some(mut client) = self.connections.remove(&peer) else { return Vec::new() };
-        let Some(StreamInput { end, data, reply }) = input else {
-            let switches = wording::switches(&String::from_utf8_lossy(&client.connection.typed));
-            if client.deadline().is_some() && (switches || !self.may_be_goodbye(&client.connection)) {
-                self.note_divergence(now, &client.connection, &|_| false, context);
-            }
-            return Vec::new();
-        };
-
-        client.connection.end = end;
-        let mut replies = vec![FaceReply::new(reply, Duration::ZERO, RequestKind::Session)];
-        replies.retain(|reply| !reply.bytes.is_empty());
-        for byte in data {
-            replies.extend(self.press(now, byte, &mut client, context));
-            if has_ended(&replies) {
-                return replies;
-            }
-        }
-        self.connections.insert(peer, client);
-        replies
-    }
-
-    /// Handles one byte from a client.
-    fn press(
-        &mut self,
-        now: Duration,
-        byte: u8,
-        client: &mut ConsoleClient,
-        context: &mut FaceContext<'_>,
-    ) -> Vec<FaceReply> {
-        let before = client.candidate.as_ref().map(|(step, candidate)| (*step, candidate.at));
-        let comparison = self.type_byte(now, byte, client);
-        let Some((likeliest, candidate)) = &client.candidate else {
-            let ends_line = comparison == Some(KeyComparison::DeviatingLine);
-            if ends_line && let Some(replies) = self.answer_with_other_ids(now, client, context) {
-                return replies;
-            }
-            // A frame has no end of its own, so each of its lengths may be that of a recorded one.
-            if (ends_line || self.script.has_frames() && self.has_whole_frame(client))
-                && let Some(replies) = self.borrow_answer(now, client, context)
-            {
-                return replies;
-            }
-            return if ends_line {
-                self.refuse_line(now, &mut client.connection, context)
-            } else {
-                Vec::new()
-            };
-        };
-
-        if !self.is_complete(*likeliest, candidate) {
-            let from = match before {
-                Some((step, at)) if step == *likeliest => at,
-                _ => self.position_before(*likeliest, client),
-            };
-            let connection = ReplayConnection { end: client.connection.end.clone(), ..candidate.clone() };
-            return self.recorded_replies(*likeliest, &connection, from + 1);
-        }
-
-        // The recorded line with this very id may have been answered at the other power.
-        if self.playback.is_draft()
-            && matches!(comparison, Some(KeyComparison::Line | KeyComparison::DeviatingLine))
-            && let Some(replies) = self.answer_with_other_ids(now, client, context)
-        {
-            return replies;
-        }
-        self.complete_step(now, client, context)
-    }
-
-    /// Answers input that is a whole recorded step.
-    fn complete_step(
-        &mut self,
-        now: Duration,
-        client: &mut ConsoleClient,
-        context: &mut FaceContext<'_>,
-    ) -> Vec<FaceReply> {
-        let typing = Typing { steps: &self.steps, script: &self.script, credentials: &self.credentials };
-        let matches = |step: usize| typing.completes(step, client).is_some();
-        let played = self.playback.follow(now, &matches, context);
-        let Some((mut connection, played)) =
-            played.and_then(|it| Some((typing.completes(it.index, client)?, it)))
-        else {
-            let complete = Vec::from_iter((0..self.steps.len()).filter(|step| matches(*step)));
-            return self.refuse_step(now, &complete, client, context);
-        };
-
-        let step = played.index;
-        let request = &self.steps[step].request;
-        let answer = request.took.map(|_| LoggedAnswer::as_recorded());
-        played.log(now, connection.number, request.content.clone(), answer, context);
-
-        connection.end = client.connection.end.clone();
-        let mut replies = self.played_replies(&played, &connection, self.position_before(step, client) + 1);
-        self.echo_id(&client.input, &mut replies);
-        connection.begin_line();
-        *client = self.client_after(step, connection);
-        replies
-    }
-
-    /// Puts the id of a frame into its answer, if the recorded answers repeat it.
-    fn echo_id(&self, frame: &[u8], replies: &mut [FaceReply]) {
-        if let Some(reply) = replies.first_mut() {
-            self.script.keys.ids.echo(frame, &mut reply.bytes);
-        }
-    }
-
-    /// Handles input that equals these recorded steps, none of which may come now.
-    fn refuse_step(
-        &mut self,
-        now: Duration,
-        complete: &[usize],
-        client: &mut ConsoleClient,
-        context: &mut FaceContext<'_>,
-    ) -> Vec<FaceReply> {
-        let other_ids = self.answer_with_other_ids(now, client, context);
-        if let Some(replies) = other_ids.or_else(|| self.borrow_answer(now, client, context)) {
-            return replies;
-        }
-        // A line that only another recording has, and at another power, is as unknown as any other.
-        let is_unknown = |step: &usize| {
-            self.playback.is_of_table(*step) && self.playback.purpose(*step) != Purpose::Command
-        };
-        if complete.iter().all(is_unknown) {
-            client.candidate = None;
-            return self.refuse_line(now, &mut client.connection, context);
-        }
-        self.note_divergence(now, &client.connection, &|step| complete.contains(&step), context);
-        vec![FaceReply::end(RequestKind::Other)]
-    }
-
-    /// Handles the end of a line that was not recorded.
-    fn refuse_line(
-        &mut self,
-        now: Duration,
-        connection: &mut ReplayConnection,
-        context: &mut FaceContext<'_>,
-    ) -> Vec<FaceReply> {
-        let typed = String::from_utf8_lossy(&connection.typed);
-        if wording::logs_out(&typed) && !typed.trim().contains(' ') && !connection.has_sent_goodbye {
-            return vec![FaceReply::end(RequestKind::Session)];
-        }
-        // If it was a request after all, the client waits for the answer and is disconnected then.
-        if self.may_be_goodbye(connection) && !connection.has_sent_goodbye {
-            connection.has_sent_goodbye = true;
-            return Vec::new();
-        }
-
-        self.note_divergence(now, connection, &|_| false, context);
-        vec![FaceReply::end(RequestKind::Other)]
-    }
-
-    /// Returns whether the line so far comes where the recorded client has left, or is its last word.
-    fn may_be_goodbye(&self, connection: &ReplayConnection) -> bool {
-        let typed = String::from_utf8_lossy(&connection.typed);
-        let last =
-            self.steps.iter().rfind(|step| step.session == connection.session).map(|step| &step.request);
-        self.script.sessions[connection.session].is_left_at(connection.at)
-            || last.is_some_and(|last| last.purpose == Purpose::Login && last.content == typed)
-    }
-
     /// Starts a recorded session for a new client.
     fn begin(&mut self, now: Duration, peer: SocketAddr, context: &mut FaceContext<'_>) -> Vec<FaceReply> {
         let command = self.next_command.take().map(|command| self.mask_command(&command));
@@ -504,101 +338,4 @@ impl ConsolePlayer {
             _ => self.playback.kind(step),
         }
     }
-
-    /// Like [`recorded_replies`](Self::recorded_replies) for the end of a step, on which a fault may have acted.
-    fn played_replies(
-        &self,
-        played: &PlayedRequest,
-        connection: &ReplayConnection,
-        from: usize,
-    ) -> Vec<FaceReply> {
-        if played.interruption.is_some() {
-            return vec![FaceReply::end(played.kind)];
-        }
-
-        let mut replies = self.recorded_replies(played.index, connection, from);
-        if let Some(state) = played.false_state {
-            // The outputs after the last key are the answer. Earlier ones are its echo.
-            let outputs = self.script.sessions[connection.session].outputs_after(connection.at);
-            let end = replies.len() - usize::from(has_ended(&replies));
-            let start = end.saturating_sub(outputs.iter().filter(|output| !output.bytes.is_empty()).count());
-            let bytes = connection.end.encode(&state.bytes(|step| self.output_of(step)));
-            let delay = outputs.last().map_or(Duration::ZERO, |output| output.delay);
-            replies
-                .splice(start..end, (!bytes.is_empty()).then(|| FaceReply::new(bytes, delay, played.kind)));
-        }
-        if let Some(last) = replies.iter_mut().rfind(|reply| !reply.bytes.is_empty()) {
-            last.reported.clone_from(&played.reported);
-        }
-        if played.ends_sessions && !has_ended(&replies) {
-            let delay = replies.last().map_or(Duration::ZERO, |reply| reply.delay);
-            replies.push(FaceReply { delay, ..FaceReply::end(played.kind) });
-        }
-        replies
-    }
-
-    /// Returns the recorded answer to a step.
-    fn output_of(&self, step: usize) -> Vec<u8> {
-        let ConsoleStep { session, strokes, .. } = &self.steps[step];
-        self.script.sessions[*session].output_after(strokes.end)
-    }
-
-    /// Returns what the device sent from keystroke `from` to the position of a connection, and the end of the
-    /// stream if it disconnected there.
-    fn recorded_replies(&self, step: usize, connection: &ReplayConnection, from: usize) -> Vec<FaceReply> {
-        let session = &self.script.sessions[connection.session];
-        let strokes = from..=connection.at;
-        let mut replies: Vec<FaceReply> = (session
-            .outputs_between(from.min(connection.at + 1)..connection.at + 1)
-            .iter())
-        .filter(|output| !output.bytes.is_empty())
-        .map(|output| FaceReply::new(connection.end.encode(&output.bytes), output.delay, self.kind(step)))
-        .collect();
-        if session.hung_up.is_some_and(|at| strokes.contains(&at)) {
-            let delay = replies.last().map_or(Duration::ZERO, |reply| reply.delay);
-            replies.push(FaceReply { delay, ..FaceReply::end(self.kind(step)) });
-        }
-        replies
-    }
-
-    /// Notes that the recording has no answer to the line so far.
-    fn note_divergence(
-        &mut self,
-        now: Duration,
-        connection: &ReplayConnection,
-        matches: Matcher<'_>,
-        context: &mut FaceContext<'_>,
-    ) {
-        let session = &self.script.sessions[connection.session];
-        let name = connection.redacted_line(&self.credentials);
-        let stray = StrayRequest { name, content: &connection.typed_text(), is_command: false };
-        let kind = if connection.is_in_login(session) {
-            DivergenceKind::OtherLogin
-        } else {
-            self.playback.judge(&stray, matches)
-        };
-        if kind.is_finding() {
-            return self.playback.refuse(now, stray, matches, context);
-        }
-
-        // The lines of another recording are not those of this file.
-        let mut own_steps =
-            self.steps.iter().enumerate().filter(|(step, _)| !self.playback.is_of_table(*step));
-        if own_steps.all(|(_, step)| step.session != connection.session) {
-            return self.playback.note(now, kind, self.playback.expected(kind), stray.name, context);
-        }
-
-        let expected = session.strokes.get(connection.at).map(|stroke| {
-            let text = match stroke.key {
-                ReplayKey::Secret => "the lab's password".to_owned(),
-                _ => quoted(&session.text(session.line_around(connection.at))),
-            };
-            (stroke.line, text)
-        });
-        self.playback.note(now, kind, expected, stray.name, context);
-    }
-}
-
-fn has_ended(replies: &[FaceReply]) -> bool {
-    replies.last().is_some_and(|reply| reply.bytes.is_empty())
 }
