@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::ShellVariables;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncWriteExt, Interest};
 use tokio::net::TcpStream;
 use tokio::net::tcp::ReadHalf;
 use tokio::sync::{Notify, mpsc};
@@ -147,12 +147,36 @@ impl StreamPump {
         RunningCommand { output, status: reaction.status }
     }
 
-    /// Signals that the client has closed its sending side. If the endpoint does not support that, the
+    /// Signals that the client has closed the input of its SSH channel. If the endpoint does not support that, the
     /// connection is closed.
     pub(super) fn finish(&self, peer: SocketAddr) {
         let reaction = self.react(peer, ClientAction::Finish);
         if !reaction.is_accepted {
             self.feed(peer, &[]);
+        }
+    }
+
+    /// Signals that the client has closed its sending side of TCP. Its output ends after the answers that are on their way.
+    pub(super) fn half_close(&self, peer: SocketAddr) {
+        if !self.react(peer, ClientAction::HalfClose).is_accepted {
+            self.senders().remove(&peer);
+        }
+    }
+
+    /// Waits for the next output for a client that has [half-closed](Self::half_close) its connection. Returns `None` at the
+    /// end, or if the client has answered earlier output with a reset, because it has gone altogether.
+    pub(super) async fn last_output(
+        &self,
+        (stream, peer): (&TcpStream, SocketAddr),
+        output: &mut mpsc::UnboundedReceiver<Vec<u8>>,
+    ) -> Option<Vec<u8>> {
+        tokio::select! {
+            biased;
+            piece = output.recv() => piece.filter(|piece| !piece.is_empty()),
+            _ = stream.ready(Interest::ERROR) => {
+                self.feed(peer, &[]);
+                None
+            }
         }
     }
 
@@ -367,17 +391,15 @@ pub(super) async fn converse(
             },
             read = read(&reader, &mut buffer) => match read {
                 Ok(length) if length > 0 => pump.feed_in_portions(peer, buffer.get(..length).unwrap_or_default()).await,
-                _ => {
-                    // A client that has closed its sending side still gets the answers to the held input.
-                    // The next read then finds the end again.
-                    let had_input = pump.release_input();
-                    if !had_input {
-                        pump.feed(peer, &[]);
-                        return;
-                    }
-                }
+                Ok(_) => break,
+                Err(_) => return pump.feed(peer, &[]),
             },
         }
+    }
+
+    pump.half_close(peer);
+    while let Some(piece) = pump.last_output((&stream, peer), &mut output).await {
+        let _ = stream.write_all(&piece).await;
     }
 }
 

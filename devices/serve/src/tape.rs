@@ -26,8 +26,10 @@ pub(crate) enum ClientAction<'a> {
     LogIn { user: String, password: String },
     /// Runs a single command.
     Run { user: String, command: String },
-    /// Closes its sending side.
+    /// Closes the input of its SSH channel.
     Finish,
+    /// Closes its sending side of TCP, and perhaps the whole connection.
+    HalfClose,
 }
 
 /// What a device does at once after a [`ClientAction`].
@@ -62,6 +64,7 @@ impl ClientAction<'_> {
             }
             ClientAction::Run { user, command } => status = device.run(now, face, peer, user, command),
             ClientAction::Finish => is_accepted = device.finish(now, face, peer),
+            ClientAction::HalfClose => is_accepted = device.half_close(now, face, peer),
         }
         DeviceReaction { due: device.take_output_for(now, face), is_accepted, status }
     }
@@ -75,6 +78,7 @@ impl ClientAction<'_> {
             ClientAction::LogIn { user, password } => ClientAction::LogIn { user, password },
             ClientAction::Run { user, command } => ClientAction::Run { user, command },
             ClientAction::Finish => ClientAction::Finish,
+            ClientAction::HalfClose => ClientAction::HalfClose,
         }
     }
 }

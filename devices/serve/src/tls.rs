@@ -101,12 +101,17 @@ pub(super) async fn converse(
         if !plain.is_empty() {
             pump.feed_whole(peer, &std::mem::take(&mut plain));
         }
-        if !is_open {
-            pump.release_input();
-        }
-        // A client that has closed its sending side still gets the answers that are ready.
-        if stream.write_all(&tls.output()).await.is_err() || !is_open && output.is_empty() {
+        if stream.write_all(&tls.output()).await.is_err() {
             return pump.feed(peer, &[]);
+        }
+        if !is_open {
+            pump.half_close(peer);
+            while let Some(piece) = pump.last_output((&stream, peer), &mut output).await
+                && tls.send(&piece).is_ok()
+            {
+                let _ = stream.write_all(&tls.output()).await;
+            }
+            break;
         }
         is_open &= tokio::select! {
             biased;

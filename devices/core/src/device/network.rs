@@ -3,7 +3,7 @@
 //!
 //! On a stream, a datagram is one chunk of bytes. Chunks keep their order, and an empty one ends the stream.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -58,6 +58,8 @@ pub(super) struct SimulatedNetwork {
     departures: DatagramQueue,
     /// The open streams, by endpoint and client.
     streams: HashMap<(usize, SocketAddr), LastChunks>,
+    /// The streams whose client sends no more, until the endpoint has learned that.
+    half_closed: HashSet<(usize, SocketAddr)>,
     /// When the last datagram reached an endpoint.
     pub(super) last_processed: Duration,
 }
@@ -153,7 +155,25 @@ impl SimulatedNetwork {
     /// Forgets a stream that has ended, and drops its queued output.
     pub(super) fn end(&mut self, face: usize, peer: SocketAddr) {
         self.streams.remove(&(face, peer));
+        self.half_closed.remove(&(face, peer));
         self.departures.0.retain(|waiting| waiting.face != face || waiting.peer != peer);
+    }
+
+    /// Notes that a client sends no more. Returns `false`, and does nothing, if its stream has nothing in transit.
+    pub(super) fn half_close(&mut self, face: usize, peer: SocketAddr) -> bool {
+        let is_busy = self.arrivals.last_due(face, peer).or(self.departures.last_due(face, peer)).is_some();
+        if is_busy {
+            self.half_closed.insert((face, peer));
+        }
+        is_busy
+    }
+
+    /// Ends a stream after its queued output, if it is [half-closed](Self::half_close).
+    pub(super) fn end_if_half_closed(&mut self, now: Duration, face: usize, peer: SocketAddr) {
+        if self.half_closed.remove(&(face, peer)) {
+            self.streams.remove(&(face, peer));
+            self.hang_up(self.departures.last_due(face, peer).map_or(now, |due| due.max(now)), face, peer);
+        }
     }
 
     pub(super) fn next_arrival(&mut self, now: Duration) -> Option<IncomingDatagram> {
@@ -238,6 +258,10 @@ impl DatagramQueue {
         let of_face = |waiting: &QueuedDatagram| waiting.face == face;
         let index = self.0.iter().take_while(|waiting| waiting.due <= now).position(of_face)?;
         self.0.remove(index)
+    }
+
+    fn last_due(&self, face: usize, peer: SocketAddr) -> Option<Duration> {
+        self.0.iter().rfind(|waiting| (waiting.face, waiting.peer) == (face, peer)).map(|waiting| waiting.due)
     }
 
     fn next(&self) -> Option<Duration> {

@@ -24,6 +24,14 @@ type AnyRequest = DecodedRequest<Box<dyn Any>>;
 impl Device {
     /// Takes bytes that have reached the network before a face. All that was due before them has been done.
     pub(super) fn arrive(&mut self, now: Duration, face: usize, peer: SocketAddr, bytes: &[u8]) {
+        self.pass_to_face(now, face, peer, bytes);
+        if bytes.is_empty() && self.is_stream(face) {
+            self.network.end(face, peer);
+        }
+    }
+
+    /// Like [`arrive`](Self::arrive), but the end of a stream leaves the queued output alone.
+    pub(super) fn pass_to_face(&mut self, now: Duration, face: usize, peer: SocketAddr, bytes: &[u8]) {
         let Some(decoded) = self.decode(now, face, peer, bytes) else { return };
         if decoded.is_complete {
             self.faults.begin_exchange();
@@ -46,9 +54,6 @@ impl Device {
                 }
             }
             self.advance(now);
-        }
-        if is_stream && bytes.is_empty() {
-            self.network.end(face, peer);
         }
     }
 
@@ -116,5 +121,8 @@ impl Device {
         // The echo of a key is no answer.
         let at = if is_complete { self.answer_time(now, op) } else { now };
         self.send_replies(at, face, replies);
+        if bytes.is_empty() {
+            self.network.end_if_half_closed(now, face, peer);
+        }
     }
 }

@@ -114,7 +114,7 @@ impl Device {
         status
     }
 
-    /// Handles a client that has closed its sending side: the device sends what is due, and then disconnects.
+    /// Handles a client that has closed the input of its SSH channel: the device sends what is due, and then disconnects.
     /// Returns `false`, and does nothing, if the endpoint does not support this.
     pub fn finish(&mut self, now: Duration, face: usize, peer: SocketAddr) -> bool {
         self.advance(now);
@@ -122,6 +122,22 @@ impl Device {
         let is_done = replies.is_some();
         self.send_replies(now, face, replies.unwrap_or_default());
         is_done
+    }
+
+    /// Handles the end of a client's input over TCP, which does not show whether the client still reads.
+    ///
+    /// The endpoint takes the client for gone. Answers that are on their way are still sent at their times, and then the
+    /// device disconnects. Returns `false` if there are none, so that the connection is over.
+    pub fn half_close(&mut self, now: Duration, face: usize, peer: SocketAddr) -> bool {
+        self.advance(now);
+        let is_line = self.wires.get(face).is_some_and(Option::is_some);
+        if is_line || !self.network.half_close(face, peer) {
+            self.handle(now, face, peer, &[]);
+            return false;
+        }
+        self.contacts += 1;
+        self.pass_to_face(now, face, peer, &[]);
+        true
     }
 
     /// Returns whether a user may open a session with this password, or with none. A device that prompts for

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use fencelab_transcript::Transcript;
 use proptest::prelude::*;
 
@@ -164,6 +164,38 @@ fn a_goodbye_after_the_last_answer_need_not_come() {
     partner.type_text("lab\rfencelab\rstatus 3\roff 3\rstatus 3\r");
 
     assert_eq!(partner.device.replay_outcome().unwrap().divergences, []);
+}
+
+#[test]
+fn a_client_that_half_closes_gets_each_answer_and_then_the_end() {
+    for faults in [None, Some("delay(1s)@to-device"), Some("delay(1s)@from-device")] {
+        let spec = DeviceSpec::from_transcript(transcript("raw")).unwrap();
+        let mut partner =
+            ReplayTerminal { device: Device::new(spec, &Credentials::default(), 9), ..ReplayTerminal::new() };
+        partner.device.keep_recorded_timing(true);
+        partner.device.set_faults(faults.map_or(Vec::new(), |faults| Fault::parse_all(faults).unwrap()));
+        let mut received = partner.connect() + &partner.type_text("lab\nfencelab\noff 3\n");
+
+        assert!(partner.device.half_close(partner.now, 0, partner.peer));
+        while !partner.is_over {
+            partner.now = partner.device.next_wake().unwrap();
+            received += &partner.take_output();
+        }
+
+        assert_eq!(received, "User: apc\r\nPassword: \r\n> off 3\r\nok\r\n> ", "{faults:?}");
+        assert_eq!((partner.divergences().len(), partner.device.next_wake()), (0, None), "{faults:?}");
+    }
+}
+
+#[test]
+fn a_half_close_without_due_answers_ends_the_connection_at_once() {
+    let spec = DeviceSpec::from_transcript(transcript("raw")).unwrap();
+    let mut partner =
+        ReplayTerminal { device: Device::new(spec, &Credentials::default(), 9), ..ReplayTerminal::new() };
+    partner.connect();
+
+    assert!(!partner.device.half_close(partner.now, 0, partner.peer));
+    assert_eq!((partner.device.sessions(), partner.device.next_wake()), (0, None));
 }
 
 #[test]
