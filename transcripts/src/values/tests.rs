@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::{EventKind, MessageBody, Side, TranscriptEvent};
+use crate::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
 const TOKEN: &str = "a1b2c3d4e5f6a7b8c9d0e1f2a3b4";
 
@@ -96,4 +96,15 @@ fn a_later_answer_restores_the_request_or_makes_a_secret() {
 
     assert_eq!(texts(&events), [request("******** Web01Prod")]);
     assert_eq!(open_questions(&events), []);
+}
+
+#[test]
+fn a_transcript_that_lacks_requests_or_answers_cannot_be_compared() {
+    let header = r#"{"transcript":"1.0","device":{"vendor":"V","model":"M"},"link":{"protocol":"ipmi","transport":"udp"}"#;
+    let parse = |rest: &str| Transcript::parse("t", &format!("{header}{rest}}}\n")).unwrap();
+    let with_question = Transcript { events: unanswered(&["unlock tulip731\r\n"]), ..parse("") };
+
+    assert_eq!(check_answered(&parse("")), Ok(()));
+    assert!(check_answered(&parse(r#","incomplete":true"#)).unwrap_err().contains("--credentials FILE"));
+    assert!(check_answered(&with_question).unwrap_err().contains("--secret 1"));
 }

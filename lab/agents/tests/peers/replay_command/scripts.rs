@@ -77,6 +77,10 @@ fn a_job_that_has_begun_goes_on_although_it_cannot_be_read() {
     run.assert_exit(Exit::Refused).assert_prints("the recording lacks them");
     assert!(!sim.is_on());
     assert!(!fixture.read("off.jsonl").contains("\"why\""));
+    assert!(fixture.read("off.jsonl").contains("\"incomplete\":true"));
+    shell(&fixture, "fencelab replay off.jsonl -- bash script")
+        .assert_exit(Exit::Untested)
+        .assert_prints("the recording lacks them");
 }
 
 #[test]
