@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::{PLACEHOLDER, Secret, SecretMasker, apply, audit, http};
+use fencelab_secrets::{PLACEHOLDER, Secret, SecretMasker, apply, http};
 
 use crate::scan::{SecretScan, searchable};
 use crate::{EventKind, MessageBody, Side, TranscriptEvent};
@@ -160,10 +160,10 @@ impl JoinedLine {
     pub(crate) fn leaks<'a>(&self, scan: &'a SecretScan) -> Vec<&'a Secret> {
         let mut leaks = Vec::new();
         for reading in self.readings() {
-            for secret in audit::leaks(&self.text(&reading), scan.secrets()) {
+            for secret in scan.leaks(&self.text(&reading)) {
                 let holds_secret = |part: &[PlacedByte]| {
                     let part: Vec<u8> = part.iter().map(|placed| placed.byte).collect();
-                    !audit::leaks(&part, std::slice::from_ref(secret)).is_empty()
+                    scan.leaks(&part).contains(&secret)
                 };
                 if !leaks.contains(&secret)
                     && !self.bytes.chunk_by(|a, b| a.event == b.event).any(holds_secret)
@@ -194,7 +194,7 @@ impl SecretParts {
         for reading in line.readings() {
             let text = line.text(&reading);
             let edits = scan.masker.edits(&text, None);
-            if !audit::leaks(&apply(&text, &edits, PLACEHOLDER), scan.secrets()).is_empty() {
+            if !scan.leaks(&apply(&text, &edits, PLACEHOLDER)).is_empty() {
                 let has_end = matches!(text.last(), Some(b'\r' | b'\n'));
                 return self.insert(&line.bytes[..line.bytes.len() - usize::from(has_end)]);
             }

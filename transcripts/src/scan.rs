@@ -7,7 +7,7 @@
 use std::fmt;
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::{PLACEHOLDER, SecretMasker, audit};
+use fencelab_secrets::{PLACEHOLDER, SecretMasker};
 pub use fencelab_secrets::{SHORTEST, Secret, given};
 
 use serde_json::Value;
@@ -148,6 +148,11 @@ impl SecretScan {
         found.leaks
     }
 
+    /// Returns the secrets that are left in these bytes.
+    pub(crate) fn leaks(&self, bytes: &[u8]) -> Vec<&Secret> {
+        self.masker.known.audit().leaks(bytes)
+    }
+
     /// Returns the error that reports these leaks, if there are any.
     pub(crate) fn error(leaks: Vec<SecretLeak>) -> Option<Error> {
         let others = leaks.len().saturating_sub(1);
@@ -174,7 +179,7 @@ impl<'a> LeakCollector<'a> {
     }
 
     fn add(&mut self, field: &str, bytes: &[u8]) {
-        for secret in audit::leaks(bytes, self.scan.secrets()) {
+        for secret in self.scan.leaks(bytes) {
             let leak = SecretLeak { secret: secret.name.clone(), line: 0, field: field.into() };
             if !self.leaks.contains(&leak) {
                 self.leaks.push(leak);

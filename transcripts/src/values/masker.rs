@@ -1,9 +1,8 @@
 //! Masks the values that a sorter has found.
 
-use std::collections::HashMap;
 use std::ops::Range;
 
-use fencelab_secrets::{SHORTEST, http};
+use fencelab_secrets::{PrefixMap, http};
 use serde_json::Value;
 
 use super::sorter::{FoundValue, ValueKind};
@@ -63,15 +62,13 @@ fn stand_in(value: &[u8]) -> String {
     format!("{checksum:0width$}", width = value.len())
 }
 
-/// Texts that are replaced wherever they stand, by their first bytes.
+/// Texts that are replaced wherever they stand, each with its replacement.
 #[derive(Clone, Default)]
-pub(super) struct Replacements(HashMap<[u8; SHORTEST], Vec<(Vec<u8>, String)>>);
+pub(super) struct Replacements(PrefixMap<String>);
 
 impl Replacements {
     pub(super) fn add(&mut self, old: &[u8], new: String) {
-        if let Some(start) = old.first_chunk() {
-            self.0.entry(*start).or_default().push((old.to_vec(), new));
-        }
+        self.0.add(old.to_vec(), new);
     }
 
     pub(super) fn apply(&self, events: &mut Vec<TranscriptEvent>) {
@@ -142,13 +139,13 @@ impl Replacements {
         let mut found = Vec::new();
         let mut at = 0;
         while let Some(start) = text[at..].first_chunk() {
-            let candidates = self.0.get(start).into_iter().flatten();
-            match candidates.filter(|(old, _)| text[at..].starts_with(old)).max_by_key(|(old, _)| old.len()) {
-                Some((old, new)) => {
-                    found.push((at..at + old.len(), new.clone()));
-                    at += old.len();
-                }
-                None => at += 1,
+            if self.0.may_begin_with(*start)
+                && let [(old, [.., new]), ..] = self.0.prefixes_of(text[at..].iter().copied())[..]
+            {
+                found.push((at..at + old.len(), new.clone()));
+                at += old.len();
+            } else {
+                at += 1;
             }
         }
         found

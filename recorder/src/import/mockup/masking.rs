@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::{MaskingReview, PLACEHOLDER, SecretMasker, audit};
+use fencelab_secrets::{MaskingReview, PLACEHOLDER, SecretMasker};
 use fencelab_transcript::scan::SecretScan;
 use serde_json::Value;
 
@@ -44,7 +44,7 @@ pub(crate) fn mask(
         }
         let reviewed = resource.to_string();
         put_back(facts, &mut resource, &masker);
-        if let Some(secret) = audit::leaks(resource.to_string().as_bytes(), masker.known.as_slice()).first() {
+        if let Some(secret) = masker.known.audit().leaks(resource.to_string().as_bytes()).first() {
             leaks.push(ResourceLeak { secret: secret.name.clone(), address });
             continue;
         }

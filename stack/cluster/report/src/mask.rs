@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_secrets::{MaskEdit, SecretMasker, apply, audit};
+use fencelab_secrets::{MaskEdit, SecretMasker, apply};
 use regex::Regex;
 
 const MASK: &str = "****";
@@ -36,7 +36,7 @@ pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) ->
 
     // Then mask them everywhere, and leave out the lines in which one remains.
     let mut omitted = 0;
-    let has_secret = |text: &str| !audit::leaks(text.as_bytes(), masker.known.as_slice()).is_empty();
+    let has_secret = |text: &str| !masker.known.audit().leaks(text.as_bytes()).is_empty();
     for text in texts {
         let mut clean = String::with_capacity(text.len());
         for block in blocks(text) {

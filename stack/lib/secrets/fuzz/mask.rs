@@ -1,7 +1,7 @@
 //! What the fuzz target of the masking does with its input, shared with the test that replays the corpus.
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::{MaskingReview, SecretMasker, audit, http};
+use fencelab_secrets::{MaskingReview, SecretMasker, http};
 
 /// The corpus has it in many encodings.
 const PASSWORD: &str = "Tom&Jerry \"é\"";
@@ -41,5 +41,5 @@ pub(crate) fn take(input: &[u8]) {
 /// The audit joins what looks like chunks anywhere, and the masking only in a message.
 fn is_clean(text: &[u8], masker: &SecretMasker) -> bool {
     let has_chunks = text.windows(7).any(|word| word.eq_ignore_ascii_case(b"chunked"));
-    has_chunks || audit::leaks(text, masker.known.as_slice()).is_empty()
+    has_chunks || masker.known.audit().leaks(text).is_empty()
 }

@@ -3,7 +3,8 @@
 //! This module deliberately uses nothing of the masking. The masking searches for encoded forms and tracks positions. The audit
 //! only decodes, in every order, and compares. Bytes are kept as the characters U+0000 to U+00FF, so that `str` can search them.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::ops::Bound::{Included, Unbounded};
 
 use crate::{SHORTEST, Secret};
 
@@ -17,84 +18,123 @@ const BASE64_BITS: u32 = 6;
 const HEX_BITS: u32 = 4;
 /// The maximum length of a character reference of XML after its `&`, including the `;`.
 const REFERENCE_MAX: usize = 11;
+/// The number of bits in the filter of a [`SecretAudit`]. It is a prime, so that each byte counts.
+const FILTER_BITS: usize = 65_521;
 
-/// Returns the secrets that a text contains in any encoding.
-///
-/// A [common word](Secret::is_common_word) counts only if it is all that was typed, or the password of a login in base64.
-#[must_use]
-pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
-    if secrets.is_empty() {
-        return Vec::new();
-    }
-    let text = widen(text);
-    let mut audited: Vec<_> = secrets.iter().map(|secret| AuditedSecret::new(secret, &text)).collect();
+/// The secrets that no text may contain. A search takes hardly longer for thousands of them than for one.
+#[derive(Clone, Default)]
+pub struct SecretAudit {
+    /// The other fields refer to the secrets by their positions here.
+    secrets: Vec<Secret>,
+    /// The secrets that leak only as a whole text, by their text in lower case.
+    short: BTreeMap<String, Vec<usize>>,
+    common_words: Vec<usize>,
+    /// All other secrets, by their [`comparable`] forms.
+    forms: BTreeMap<Vec<u8>, Vec<usize>>,
+    /// It has the [`filter_bit`] of each of these forms.
+    filter: Vec<u64>,
+}
 
-    let mut search = |form: &str| {
-        let haystack = comparable(form);
-        let pairs = PairSet::new(&haystack);
-        for AuditedSecret { secret, counts_anywhere, is_found } in &mut audited {
-            if !*is_found && *counts_anywhere && pairs.may_contain(&secret.value) {
-                *is_found = contains_secret(&haystack, secret);
+impl SecretAudit {
+    pub(crate) fn add(&mut self, secret: Secret) {
+        let index = self.secrets.len();
+        let as_given = widen(&secret.value);
+        if secret.value.len() < SHORTEST {
+            self.short.entry(as_given.to_ascii_lowercase()).or_default().push(index);
+        } else if secret.is_common_word() {
+            self.common_words.push(index);
+        } else {
+            self.add_form(&as_given, index);
+            // Each character of a searched text stands for one byte. So a decoded `é` (U+00E9) matches the byte 0xE9,
+            // which is how Latin-1 writes it.
+            if let Ok(as_latin_1) = std::str::from_utf8(&secret.value)
+                && as_latin_1 != as_given
+            {
+                self.add_form(as_latin_1, index);
             }
         }
-    };
+        self.secrets.push(secret);
+    }
 
-    // Each round decodes one more layer of escapes.
-    let joined = without_chunk_sizes(&text);
-    let mut forms: HashSet<String> = joined.into_iter().chain([text]).collect();
-    for depth in 0..=DEPTH {
-        let mut next = HashSet::new();
-        for form in &forms {
-            search(form);
-            search(&from_digits(form));
-            if depth < DEPTH {
-                let decoded = ['%', '\\', '&'].into_iter().filter_map(|sign| unescape(form, sign));
-                next.extend(decoded.filter(|decoded| !forms.contains(decoded)));
+    fn add_form(&mut self, form: &str, index: usize) {
+        let form = comparable(form).into_bytes();
+        let bit = filter_bit(&form);
+        self.filter.resize(FILTER_BITS.div_ceil(64), 0);
+        self.filter[bit / 64] |= 1 << (bit % 64);
+        self.forms.entry(form).or_default().push(index);
+    }
+
+    pub(crate) fn secrets(&self) -> &[Secret] {
+        &self.secrets
+    }
+
+    /// Returns the secrets that a text contains in any encoding, in the order in which they were added.
+    ///
+    /// A short secret counts only if it is the whole text, apart from zeros at the end. A [common word](Secret::is_common_word)
+    /// counts only if it is all that was typed, or the password of a login in base64.
+    #[must_use]
+    pub fn leaks(&self, text: &[u8]) -> Vec<&Secret> {
+        if self.secrets.is_empty() {
+            return Vec::new();
+        }
+        let text = widen(text);
+        let mut found = BTreeSet::<usize>::new();
+        found.extend(self.short.get(&text.trim_end_matches('\0').to_ascii_lowercase()).into_iter().flatten());
+        let is_password = |index: &&usize| has_word_as_password(&text, &widen(&self.secrets[**index].value));
+        found.extend(self.common_words.iter().filter(is_password));
+        if !self.forms.is_empty() {
+            self.search_decodings(text, &mut found);
+        }
+        found.into_iter().map(|index| &self.secrets[index]).collect()
+    }
+
+    fn search_decodings(&self, text: String, found: &mut BTreeSet<usize>) {
+        // Each round decodes one more layer of escapes.
+        let joined = without_chunk_sizes(&text);
+        let mut forms: HashSet<String> = joined.into_iter().chain([text]).collect();
+        for depth in 0..=DEPTH {
+            let mut next = HashSet::new();
+            for form in &forms {
+                self.search(form, found);
+                self.search(&from_digits(form), found);
+                if depth < DEPTH {
+                    let decoded = ['%', '\\', '&'].into_iter().filter_map(|sign| unescape(form, sign));
+                    next.extend(decoded.filter(|decoded| !forms.contains(decoded)));
+                }
+            }
+            forms = next;
+        }
+    }
+
+    fn search(&self, text: &str, found: &mut BTreeSet<usize>) {
+        let text = comparable(text);
+        let mut rest = text.as_bytes();
+        while rest.len() >= SHORTEST {
+            let bit = filter_bit(rest);
+            if self.filter[bit / 64] >> (bit % 64) & 1 == 1 {
+                self.search_start(rest, found);
+            }
+            rest = &rest[1..];
+        }
+    }
+
+    /// Finds the secrets with which a text begins. The last form that sorts before the text shares the most bytes with it.
+    fn search_start(&self, mut text: &[u8], found: &mut BTreeSet<usize>) {
+        while let Some((form, indexes)) = self.forms.range::<[u8], _>((Unbounded, Included(text))).next_back()
+        {
+            if text.starts_with(form) {
+                found.extend(indexes);
+                text = &text[..form.len() - 1];
+            } else {
+                text = &text[..form.iter().zip(text).take_while(|(a, b)| a == b).count()];
             }
         }
-        forms = next;
-    }
-    audited.iter().filter(|entry| entry.is_found).map(|entry| entry.secret).collect()
-}
-
-/// A secret, and whether the audit has found it so far.
-struct AuditedSecret<'a> {
-    secret: &'a Secret,
-    /// Whether any occurrence is a leak. That is so unless the secret is short or a common word.
-    counts_anywhere: bool,
-    is_found: bool,
-}
-
-impl<'a> AuditedSecret<'a> {
-    /// Decides at once whether the text leaks a short secret or a common word. Any other secret starts as not found.
-    fn new(secret: &'a Secret, text: &str) -> Self {
-        let is_common_word = secret.is_common_word();
-        Self {
-            secret,
-            counts_anywhere: !is_common_word && secret.value.len() >= SHORTEST,
-            is_found: is_typed_or_in_login(text, secret, is_common_word),
-        }
     }
 }
 
-/// Returns whether a text leaks a secret that is too short or too common to be searched for everywhere.
-///
-/// A short secret leaks only if it is the whole text, apart from zeros at the end. For any secret that is
-/// neither short nor a common word, this returns `false`.
-fn is_typed_or_in_login(text: &str, secret: &Secret, is_common_word: bool) -> bool {
-    if secret.value.len() < SHORTEST {
-        return widen(&secret.value).eq_ignore_ascii_case(text.trim_end_matches('\0'));
-    }
-    is_common_word && has_word_as_password(text, &widen(&secret.value))
-}
-
-/// Returns whether a result of [`comparable`] contains a secret.
-fn contains_secret(haystack: &str, secret: &Secret) -> bool {
-    let as_given = widen(&secret.value);
-    // Each character of the haystack stands for one byte. So a decoded `é` (U+00E9) matches the byte 0xE9, which is
-    // how Latin-1 writes it.
-    let as_latin_1 = String::from_utf8(secret.value.clone()).ok();
-    [Some(as_given), as_latin_1].iter().flatten().any(|form| haystack.contains(&comparable(form)))
+/// Returns a hash of the first bytes of a text, which must have at least [`SHORTEST`].
+fn filter_bit(text: &[u8]) -> usize {
+    u32::from_be_bytes([text[0], text[1], text[2], text[3]]) as usize % FILTER_BITS
 }
 
 /// Returns whether a text is only a word and a line end, or has a login of HTTP Basic with that word as its password.
@@ -105,31 +145,6 @@ fn has_word_as_password(text: &str, word: &str) -> bool {
         from_digits(digits).contains(&format!(":{word}{END_OF_RUN}"))
     };
     text.strip_prefix(word).is_some_and(is_end) || text.split("Basic ").skip(1).any(is_login)
-}
-
-/// The pairs of neighbouring letters and digits in a text. It saves most searches when there are many secrets.
-///
-/// The first character of a pair selects a row, and the second one a bit of that row.
-struct PairSet([u128; 128]);
-
-impl PairSet {
-    fn new(text: &str) -> Self {
-        let mut rows = [0; 128];
-        for pair in text.as_bytes().windows(2).filter(|pair| pair.is_ascii()) {
-            rows[usize::from(pair[0])] |= 1 << pair[1];
-        }
-        Self(rows)
-    }
-
-    /// Returns `false` if the secret has a pair of letters or digits that the text lacks.
-    fn may_contain(&self, secret: &[u8]) -> bool {
-        let mut pairs = secret.windows(2).filter(|pair| pair.iter().all(u8::is_ascii_alphanumeric));
-        pairs.all(|pair| {
-            let row = self.0[usize::from(pair[0].to_ascii_lowercase())];
-            let bit = 1_u128 << pair[1].to_ascii_lowercase();
-            row & bit != 0
-        })
-    }
 }
 
 /// Turns each byte into the character with the same number.

@@ -1,21 +1,18 @@
 //! Finds secrets whose values are known.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
+use crate::audit::SecretAudit;
 use crate::escapes::each_decoding;
 use crate::login_forms::{base64_forms, hashes, login_hashes};
 use crate::names::{NameKind, classify};
 use crate::ordinary::{is_common_word, is_used_as_password};
-use crate::position;
+use crate::{PrefixMap, position};
 
 /// The least length, in bytes, of a secret that is searched for inside longer values. A shorter one would match everywhere.
 pub const SHORTEST: usize = 4;
-/// The number of bits in the hash of a key. The filter of [`KnownSecrets`] has one bit for each such hash.
-const HASH_BITS: u32 = 11;
-/// The multiplier of Fibonacci hashing, a prime near 2³² divided by the golden ratio.
-const HASH_MULTIPLIER: u32 = 0x9e37_79b1;
 
 /// A secret, with a name that may be shown. `Debug` shows only the name.
 #[derive(Clone, Eq, PartialEq)]
@@ -59,12 +56,13 @@ impl fmt::Debug for Secret {
 /// The MD5, SHA-1, SHA-256 and SHA-512 of a password are found too.
 #[derive(Clone, Default)]
 pub struct KnownSecrets {
-    secrets: Vec<Secret>,
+    /// It also holds the secrets themselves.
+    audit: SecretAudit,
     values: BTreeSet<Vec<u8>>,
-    /// The forms to search for, by their *key*: their first bytes after [`fold`].
-    needles: BTreeMap<[u8; SHORTEST], Vec<SearchNeedle>>,
-    /// One bit for each hash of a key of `needles`. It rules out most positions without a lookup.
-    filter: Box<[u64; 32]>,
+    /// The secrets that are too short for a needle, in lower case.
+    short_values: BTreeSet<Vec<u8>>,
+    /// The forms to search for, by their bytes after [`fold`].
+    needles: PrefixMap<SearchNeedle>,
 }
 
 /// One encoded form of a secret to search for.
@@ -88,7 +86,7 @@ enum MatchRule {
 impl fmt::Debug for KnownSecrets {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set()
-            .entries(self.secrets.iter().map(|secret| &secret.name).collect::<BTreeSet<_>>())
+            .entries(self.as_slice().iter().map(|secret| &secret.name).collect::<BTreeSet<_>>())
             .finish()
     }
 }
@@ -99,7 +97,7 @@ impl KnownSecrets {
         if value.iter().all(|byte| *byte == b'*') || !self.values.insert(value.to_vec()) {
             return false;
         }
-        self.secrets.push(Secret { name: name.to_owned(), value: value.to_vec() });
+        self.audit.add(Secret { name: name.to_owned(), value: value.to_vec() });
         // A token cannot be guessed from its hash, and a recording may have thousands of tokens.
         if !matches!(classify(name), Some(NameKind::Token | NameKind::Ambiguous)) {
             for hash in hashes(value) {
@@ -107,6 +105,7 @@ impl KnownSecrets {
             }
         }
         if value.len() < SHORTEST {
+            self.short_values.insert(value.to_ascii_lowercase());
             return true;
         }
 
@@ -155,7 +154,13 @@ impl KnownSecrets {
     /// Returns the secrets in the order in which they were added.
     #[must_use]
     pub fn as_slice(&self) -> &[Secret] {
-        &self.secrets
+        self.audit.secrets()
+    }
+
+    /// Returns the independent search for the same secrets, which checks a masked text.
+    #[must_use]
+    pub fn audit(&self) -> &SecretAudit {
+        &self.audit
     }
 
     /// Returns where the secrets are in a text. The ranges may overlap.
@@ -165,9 +170,7 @@ impl KnownSecrets {
         // A secret that is too short for a needle is found only if it is the whole text.
         // IPMI pads a password with zeros.
         let whole = &text[..text.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)];
-        if whole.len() < SHORTEST
-            && self.secrets.iter().any(|secret| secret.value.eq_ignore_ascii_case(whole))
-        {
+        if whole.len() < SHORTEST && self.short_values.contains(&whole.to_ascii_lowercase()) {
             found.push(0..whole.len());
         }
         if !self.needles.is_empty() {
@@ -195,31 +198,26 @@ impl KnownSecrets {
 
     /// Adds one form of a secret to those that are searched for.
     fn index(&mut self, bytes: Vec<u8>, form: MatchRule) {
-        let Some(key) = bytes.first_chunk().map(|start| start.map(fold)) else { return };
-        self.filter[hash(key) / 64] |= 1 << (hash(key) % 64);
-        self.needles.entry(key).or_default().push(SearchNeedle { bytes, form });
+        self.needles.add(bytes.iter().copied().map(fold).collect(), SearchNeedle { bytes, form });
     }
 
-    /// Returns the needles that begin with these bytes.
-    fn candidates(&self, start: [u8; SHORTEST]) -> Option<&Vec<SearchNeedle>> {
-        let key = start.map(fold);
-        // The bit filter rules out most positions without a look into the map.
-        let may_match = self.filter[hash(key) / 64] >> (hash(key) % 64) & 1 == 1;
-        if may_match { self.needles.get(&key) } else { None }
+    /// Returns the needles with which a text begins in either case. The longest comes first.
+    fn candidates(&self, text: impl Iterator<Item = u8>) -> impl Iterator<Item = &SearchNeedle> {
+        self.needles.prefixes_of(text.map(fold)).into_iter().flat_map(|(_, needles)| needles)
     }
 
     /// Returns the length of the longest secret at a position.
     fn plain_at(&self, text: &[u8], at: usize) -> Option<usize> {
         let (before, text) = text.split_at(at);
-        let matches = |needle: &&SearchNeedle| match text.get(..needle.bytes.len()) {
-            Some(start) if needle.form == MatchRule::Base64 => start == needle.bytes,
-            Some(start) if needle.form == MatchRule::Word => {
-                start == needle.bytes && is_used_as_password(before, &text[start.len()..])
-            }
-            Some(start) => start.iter().zip(&needle.bytes).all(|(a, b)| fold(*a) == fold(*b)),
-            None => false,
+        if !self.needles.may_begin_with(text.first_chunk()?.map(fold)) {
+            return None;
+        }
+        let matches = |SearchNeedle { bytes, form }: &&SearchNeedle| match form {
+            MatchRule::Text => true,
+            MatchRule::Base64 => text.starts_with(bytes),
+            MatchRule::Word => text.starts_with(bytes) && is_used_as_password(before, &text[bytes.len()..]),
         };
-        self.candidates(*text.first_chunk()?)?.iter().filter(matches).map(|needle| needle.bytes.len()).max()
+        self.candidates(text.iter().copied()).find(matches).map(|needle| needle.bytes.len())
     }
 
     /// Returns the length of a secret in hex at the start of a text. It may have separators between its digits.
@@ -227,15 +225,17 @@ impl KnownSecrets {
         let next = |at: &mut usize| next_hex_byte(text, at);
         let at = &mut 0;
         let start = [next(at)?, next(at)?, next(at)?, next(at)?];
-        let matched_length = |needle: &SearchNeedle| {
-            let mut at = 0;
-            needle.bytes.iter().all(|byte| next(&mut at).map(fold) == Some(fold(*byte))).then_some(at)
-        };
-        self.candidates(start)?
-            .iter()
-            .filter(|needle| needle.form != MatchRule::Base64)
-            .filter_map(matched_length)
-            .max()
+        if !self.needles.may_begin_with(start.map(fold)) {
+            return None;
+        }
+        let bytes = start.into_iter().chain(std::iter::from_fn(|| next(at)));
+        let needle = self.candidates(bytes).find(|needle| needle.form != MatchRule::Base64)?;
+
+        let mut end = 0;
+        for _ in &needle.bytes {
+            next(&mut end)?;
+        }
+        Some(end)
     }
 }
 
@@ -258,10 +258,6 @@ fn next_hex_digit(text: &[u8], at: &mut usize) -> Option<u32> {
 /// Maps the bytes that count as equal to one of them. Forms write a blank as `+`.
 fn fold(byte: u8) -> u8 {
     if byte == b'+' { b' ' } else { byte.to_ascii_lowercase() }
-}
-
-fn hash(key: [u8; SHORTEST]) -> usize {
-    (u32::from_le_bytes(key).wrapping_mul(HASH_MULTIPLIER) >> (u32::BITS - HASH_BITS)) as usize
 }
 
 /// Returns the digits of base64 that depend only on the secret, when `before` other bytes precede it in its group of three.

@@ -25,6 +25,7 @@ mod login_forms;
 mod mask;
 pub mod names;
 mod ordinary;
+mod prefix_map;
 mod review;
 pub mod settings;
 pub mod terms;
@@ -35,6 +36,7 @@ pub use known::{KnownSecrets, SHORTEST, Secret};
 pub use login_forms::password_forms;
 pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply, fits_masks};
 pub use ordinary::is_order_word;
+pub use prefix_map::PrefixMap;
 pub use review::MaskingReview;
 
 /// Returns the position of the first `needle` at or after `from`.

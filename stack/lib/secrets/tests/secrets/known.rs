@@ -1,7 +1,7 @@
 //! A known secret is found in every encoding, by the masking and by the audit.
 
+use fencelab_secrets::SecretMasker;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::{SecretMasker, audit};
 
 fn knowing(secret: &str) -> SecretMasker {
     let mut masker = SecretMasker::default();
@@ -30,7 +30,7 @@ fn every_encoding_is_masked_and_found_by_the_audit() {
     ] {
         let text = format!("<{form}>");
         assert_eq!(masker.mask(&text, None), "<********>", "{form}");
-        assert_eq!(audit::leaks(text.as_bytes(), masker.known.as_slice()).len(), 1, "{form}");
+        assert_eq!(masker.known.audit().leaks(text.as_bytes()).len(), 1, "{form}");
     }
 }
 
@@ -48,7 +48,7 @@ fn a_part_of_a_secret_is_not_a_secret() {
     let masker = knowing("Tr0ub4dor&3");
     for text in ["Tr0ub4dor", "547230756234646f7226", "VHIwdWI0ZG9", "Tr0ub4dor%2", "Tr0ub4dor%26%"] {
         assert_eq!(masker.mask(text, None), text);
-        assert!(audit::leaks(text.as_bytes(), masker.known.as_slice()).is_empty(), "{text}");
+        assert!(masker.known.audit().leaks(text.as_bytes()).is_empty(), "{text}");
     }
 }
 
@@ -56,7 +56,7 @@ fn a_part_of_a_secret_is_not_a_secret() {
 fn the_audit_joins_chunks() {
     let response =
         b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncal\r\n3;x\r\nvin\r\n0\r\n\r\n";
-    assert_eq!(audit::leaks(response, knowing("calvin").known.as_slice()).len(), 1);
+    assert_eq!(knowing("calvin").known.audit().leaks(response).len(), 1);
 }
 
 #[test]
@@ -97,11 +97,11 @@ fn a_common_word_is_masked_only_where_it_is_a_password() {
             masked,
             parts.map(|(at, part)| if at % 2 == 1 { "********" } else { part }).collect::<String>()
         );
-        assert!(audit::leaks(masked.as_bytes(), masker.known.as_slice()).is_empty(), "{masked}");
+        assert!(masker.known.audit().leaks(masked.as_bytes()).is_empty(), "{masked}");
     }
     let masker = knowing("system");
     for text in ["system\r\n", "Authorization: Basic bGFiOnN5c3RlbQ==\r\n"] {
-        assert_eq!(audit::leaks(text.as_bytes(), masker.known.as_slice()).len(), 1, "{text}");
+        assert_eq!(masker.known.audit().leaks(text.as_bytes()).len(), 1, "{text}");
     }
     assert!(masker.known.as_slice()[0].warning().is_some_and(|warning| !warning.contains("system")));
     assert_eq!(knowing("calvin").known.as_slice()[0].warning(), None);
@@ -138,4 +138,25 @@ fn json_stays_valid_if_a_number_holds_a_secret() {
         knowing("481516").mask(r#"{"a":481516,"b":[-1.4815162],"c":"\" 481516, ","d":3}"#, None),
         r#"{"a":"********","b":["********"],"c":"\" ********, ","d":3}"#
     );
+}
+
+#[test]
+fn each_of_many_tokens_that_begin_alike_is_masked_and_found_by_the_audit() {
+    let token = |number: u32| format!("eyJhbGciOiJIUzI1NiJ9.{number}");
+    let mut masker = SecretMasker::default();
+    for number in 1..400 {
+        masker.known.add("token", token(number).as_bytes());
+    }
+
+    // The tokens 3 and 31 are the beginnings of the token 317.
+    let plain = token(317);
+    let hex = String::from_iter(plain.bytes().map(|byte| format!("{byte:02x}")));
+    for form in [plain.to_uppercase(), plain.replace('.', "%2E"), hex] {
+        assert_eq!(masker.mask(&format!("<{form}>"), None), "<********>");
+        let leaks = masker.known.audit().leaks(form.as_bytes());
+        let values = Vec::from_iter(leaks.iter().map(|secret| String::from_utf8_lossy(&secret.value)));
+        assert_eq!(values, [3, 31, 317].map(token));
+    }
+    assert_eq!(masker.mask(&token(0), None), token(0));
+    assert!(masker.known.audit().leaks(token(0).as_bytes()).is_empty());
 }
