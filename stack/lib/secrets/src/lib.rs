@@ -23,6 +23,7 @@ pub mod inline;
 mod known;
 mod login_forms;
 mod mask;
+mod masked_text;
 pub mod names;
 mod ordinary;
 mod prefix_map;
@@ -34,7 +35,8 @@ mod websocket;
 
 pub use known::{KnownSecrets, SHORTEST, Secret};
 pub use login_forms::password_forms;
-pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply, fits_masks};
+pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply};
+pub use masked_text::fits_masks;
 pub use ordinary::is_order_word;
 pub use prefix_map::PrefixMap;
 pub use review::MaskingReview;

@@ -5,8 +5,7 @@ use std::ops::Range;
 
 use crate::fields::{FieldFinder, SEPARATORS, SensitiveField};
 use crate::names::NameKind;
-use crate::ordinary::is_delimiter;
-use crate::{KnownSecrets, SHORTEST, find, position, tail};
+use crate::{KnownSecrets, position, tail};
 
 /// What replaces a secret. Its width is fixed, so that the length of the secret does not show.
 pub const PLACEHOLDER: &str = "********";
@@ -141,52 +140,4 @@ pub fn apply(text: &[u8], edits: &[MaskEdit], placeholder: &str) -> Vec<u8> {
     }
     masked.extend_from_slice(tail(text, copied_until));
     masked
-}
-
-/// Returns whether a text equals a masked one, apart from one value in the place of each mask.
-#[must_use]
-pub fn fits_masks(masked: &[u8], text: &[u8]) -> bool {
-    let (mut masked, mut text) = (masked, text);
-    while let Some(start) = find(masked, 0, PLACEHOLDER.as_bytes()) {
-        let Some(rest) = text.strip_prefix(&masked[..start]) else { return false };
-        let before = masked[..start].last();
-        masked = &masked[start + PLACEHOLDER.len()..];
-
-        let length = match (before, masked.first()) {
-            // A whole argument may have any signs.
-            (Some(b' '), None | Some(b' ')) => position(rest, 0, |byte| byte.is_ascii_whitespace()),
-            (Some(quote @ (b'"' | b'\'')), Some(after)) if quote == after => {
-                position(rest, 0, |byte| byte == *quote || byte.is_ascii_whitespace())
-            }
-            // The mask may stand for only the first part of a word.
-            _ => position(rest, 0, is_delimiter).saturating_sub(position(masked, 0, is_delimiter)),
-        };
-        if length < SHORTEST {
-            return false;
-        }
-        text = &rest[length..];
-    }
-    masked == text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_mask_stands_for_one_word() {
-        let masked = b"/api/********/3?k=********.x&to=off";
-
-        assert!(fits_masks(masked, b"/api/Maple41Tq/3?k=walnut.x&to=off"));
-        assert!(!fits_masks(masked, b"/api/Maple41Tq/4?k=walnut.x&to=off"));
-        assert!(!fits_masks(masked, b"/api/Maple41Tq/4/3?k=walnut.x&to=off"));
-        assert!(!fits_masks(masked, b"/api//3?k=walnut.x&to=off"));
-    }
-
-    #[test]
-    fn a_masked_argument_may_have_any_signs_but_is_one_argument() {
-        assert!(fits_masks(b"unlock ******** 3", b"unlock a7;Kq/x2 3"));
-        assert!(fits_masks(b"unlock '********' 3", b"unlock 'a7;Kq/x2' 3"));
-        assert!(!fits_masks(b"unlock ******** 3", b"unlock walnut 4 3"));
-    }
 }

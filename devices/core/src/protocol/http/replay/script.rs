@@ -54,12 +54,21 @@ pub(super) struct ClientSecrets {
 }
 
 impl ClientSecrets {
-    /// `recorded` must be in its comparable form.
     fn fits(&self, recorded: &[u8], actual: &[u8]) -> bool {
+        let comparable = comparable_form(recorded);
+        let actual_comparable = comparable_form(actual);
+        if comparable == actual_comparable {
+            return true;
+        }
         let masked = comparable_form(&apply(actual, &self.masker.edits(actual, None), PLACEHOLDER));
-        recorded == masked
-            || self.takes_any
-                && (fits_masks(recorded, &masked) || fits_masks(recorded, &comparable_form(actual)))
+        if comparable == masked {
+            return true;
+        }
+        // The comparable form lacks the blanks, which show where an argument with signs ends.
+        self.takes_any
+            && (fits_masks(&comparable, &masked)
+                || fits_masks(&comparable, &actual_comparable)
+                || fits_masks(recorded, actual))
     }
 }
 
@@ -307,11 +316,8 @@ impl HttpExchange {
 
     /// Returns whether a request with this content equals the recorded one, apart from the login.
     pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], secrets: &ClientSecrets) -> bool {
-        let is_same = |recorded: &[u8], actual: &[u8]| {
-            let recorded = comparable_form(&mask_computed(recorded));
-            let actual = &mask_computed(actual);
-            recorded == comparable_form(actual) || secrets.fits(&recorded, actual)
-        };
+        let is_same =
+            |recorded: &[u8], actual: &[u8]| secrets.fits(&mask_computed(recorded), &mask_computed(actual));
         let (method, target) = self.method_and_target();
         method == request.method
             && is_same(target.as_bytes(), request.target.as_bytes())
@@ -372,6 +378,10 @@ mod tests {
     use super::*;
 
     fn is_same(recorded: &str, actual: &str) -> bool {
+        is_asked(recorded, actual, false)
+    }
+
+    fn is_asked(recorded: &str, actual: &str, takes_any: bool) -> bool {
         let exchange = HttpExchange {
             line: 2,
             at: Duration::ZERO,
@@ -387,7 +397,7 @@ mod tests {
         exchange.is_asked_by(
             &Request::new("POST", "/"),
             actual.as_bytes(),
-            &ClientSecrets { masker, takes_any: false },
+            &ClientSecrets { masker, takes_any },
         )
     }
 
@@ -408,6 +418,26 @@ mod tests {
             assert!(is_same("word=********&to=off", &format!("word={form}&to=off")), "{form}");
         }
         assert!(!is_same("word=********&to=off", "word=b3RoZXI%3D&to=off"));
+    }
+
+    #[test]
+    fn any_password_fits_a_mask_in_xml_but_the_plug_is_compared() {
+        let call = |text: &str, plug: u8| {
+            format!(
+                "<methodCall><methodName>power</methodName><params>\n<param><value><string>{text}</string></value></param>\n\
+                 <param><value><int>{plug}</int></value></param>\n</params></methodCall>"
+            )
+        };
+        for (recorded, sent) in [
+            ("********", "Maple41Tq"),
+            ("********", "a&amp;b&lt;c/d:e 9"),
+            ("********", "abc"),
+            ("unlock ******** now", "unlock a&amp;b/c now"),
+        ] {
+            assert!(is_asked(&call(recorded, 3), &call(sent, 3), true), "{sent}");
+            assert!(!is_asked(&call(recorded, 3), &call(sent, 4), true), "{sent}");
+            assert!(!is_asked(&call(recorded, 3), &call(sent, 3), false), "{sent}");
+        }
     }
 
     #[test]
