@@ -94,7 +94,7 @@ impl DeviceFolder {
             }
         }
         let main = self.read("device.toml").unwrap_or_default();
-        let table = fencelab_base::encoding::decode(&main).text.parse().unwrap_or_default();
+        let table = fencelab_base::encoding::decode(&main).parse().unwrap_or_default();
         // Texts such as "/dev/null" or "." are no files of the folder.
         let is_file = |name: &String| match self.directory() {
             Some(folder) => Path::new(name).is_relative() && folder.join(name).is_file(),

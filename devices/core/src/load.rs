@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use fencelab_base::encoding;
 use fencelab_transcript::Transcript;
 use serde::de::DeserializeOwned;
 use toml::Spanned;
@@ -135,8 +136,14 @@ pub(crate) fn read(folder: &DeviceFolder) -> Result<(PathBuf, String), Error> {
         let what = format!("the file has {size} bytes; the limit is {FILE_LIMIT}");
         return Err(Error::in_file(&file, what, None));
     }
-    let text = fencelab_base::encoding::decode(&folder.read(NAME).map_err(unreadable)?).text;
-    Ok((file, text))
+    let bytes = folder.read(NAME).map_err(unreadable)?;
+    if let Some(position) = encoding::find_invalid_in_toml(&bytes) {
+        return Err(Error {
+            position: Some((position.line, position.column)),
+            ..Error::in_file(&file, encoding::INVALID_BYTE, None)
+        });
+    }
+    Ok((file, encoding::decode(&bytes)))
 }
 
 /// Checks a parsed `device.toml`, and builds the device's description.

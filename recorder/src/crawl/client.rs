@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_base::encoding::decode;
+use fencelab_base::encoding::{decode, find_invalid_line};
 use fencelab_link::{LinkError, ReadResult, StreamLink, StreamTransport, World};
 use fencelab_wire::http::coding::CodingList;
 use fencelab_wire::http::relay::{WebServer, make_relative};
@@ -104,7 +104,7 @@ impl<'a> ServiceClient<'a> {
             // A controller is slow when it has other work, so it gets a third of the time for that.
             self.resting_until = now + (now - start) / 2;
             match response.status {
-                200 => return self.resource(&response),
+                200 => return self.resource(&uri, &response),
                 401 => return Err(ReadError::Denied),
                 301 | 302 | 303 | 307 | 308 => {
                     uri = self.location(&response).unwrap_or_default();
@@ -143,8 +143,9 @@ impl<'a> ServiceClient<'a> {
         match (response.status, token) {
             (401, _) => Err(ReadError::Denied),
             (200..300, Some(token)) => {
-                let uri =
-                    self.location(&response).or_else(|| address::of_value(&self.resource(&response).ok()?));
+                let uri = self
+                    .location(&response)
+                    .or_else(|| address::of_value(&self.resource(uri, &response).ok()?));
                 self.session = Some(OpenSession { token: token.to_owned(), uri });
                 Ok(())
             }
@@ -200,12 +201,17 @@ impl<'a> ServiceClient<'a> {
         String::from_utf8(make_relative(response.headers.get("location")?.trim().as_bytes(), &self.site)).ok()
     }
 
-    fn resource(&mut self, response: &Response) -> Result<Value, ReadError> {
+    fn resource(&mut self, uri: &str, response: &Response) -> Result<Value, ReadError> {
         let content = CodingList::from_headers(&response.headers)
             .and_then(|codings| codings.decode(&response.body, BODY_LIMIT));
         let content = content.map_err(|error| ReadError::Unusable(error.to_string()))?;
         self.bytes_read += content.len();
-        let text = make_relative(decode(&content).text.as_bytes(), &self.site);
+        if let Some(line) = find_invalid_line(&content) {
+            tracing::warn!(
+                "line {line} of the answer for {uri:?} has a byte that is not valid UTF-8, which is saved as U+FFFD"
+            );
+        }
+        let text = make_relative(decode(&content).as_bytes(), &self.site);
         serde_json::from_slice(&text)
             .ok()
             .filter(Value::is_object)

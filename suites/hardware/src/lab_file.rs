@@ -47,7 +47,7 @@ impl LabInventory {
     /// # Errors
     /// All mistakes in both files.
     pub fn examine(path: &Path, corpus: &Corpus) -> Result<Self, FaultyLab> {
-        Self::parse(path, settings::read(path)?, None, corpus)
+        Self::parse(path, settings::read_toml(path)?, None, corpus)
     }
 
     /// Validates the text of a lab file. Without `logins`, it reads them from the credentials file.

@@ -63,7 +63,7 @@ impl Machine {
         struct File {
             node: BTreeMap<String, Machine>,
         }
-        let file: File = settings::parse(path, &settings::read(path)?)?;
+        let file: File = settings::parse(path, &settings::read_toml(path)?)?;
         Ok(file.node.into_iter().map(|(name, machine)| Self { name: Some(name), ..machine }).collect())
     }
 

@@ -13,12 +13,24 @@ use toml::de::{DeTable, DeValue, Deserializer};
 
 use crate::Error;
 
-/// Reads a text in whatever encoding it was saved.
+/// Reads a text. Its parser must refuse a value with an [invalid byte](encoding::has_invalid_byte).
 pub(crate) fn read(path: &Path) -> Result<String, Error> {
-    let bytes = InputKind::Settings
-        .read(path)
-        .map_err(|error| Error::Input(format!("cannot read {}: {error}", path.display())))?;
+    Ok(encoding::decode_with_unix_lines(&read_bytes(path)?))
+}
+
+/// Reads the text of a TOML file, in which only comments may have invalid bytes.
+pub(crate) fn read_toml(path: &Path) -> Result<String, Error> {
+    let bytes = read_bytes(path)?;
+    if let Some(position) = encoding::find_invalid_in_toml(&bytes) {
+        return Err(Error::Input(format!("{}:{position}: {}", path.display(), encoding::INVALID_BYTE)));
+    }
     Ok(encoding::decode_with_unix_lines(&bytes))
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
+    InputKind::Settings
+        .read(path)
+        .map_err(|error| Error::Input(format!("cannot read {}: {error}", path.display())))
 }
 
 /// Reads TOML. An error does not quote its line, where somebody may have put a password.

@@ -1,8 +1,12 @@
 //! Reads the secrets in a file that an option or a variable names.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
+use fencelab_base::encoding::{self, INVALID_BYTE, has_invalid_byte};
+use fencelab_base::sync::lock;
 use fencelab_secrets::names::{self, NameKind};
 use fencelab_secrets::{SHORTEST, given, settings};
 
@@ -31,9 +35,39 @@ impl SecretFile {
     pub fn read(name: &str, value: &str) -> Option<Self> {
         let prefix = PREFIXES.into_iter().find(|prefix| value.starts_with(prefix)).unwrap_or_default();
         let path = expand_home(&value[prefix.len()..]);
-        let subject = subject_of(name);
         let text = read_text(&path)?;
-        let mut secrets = settings::find(&text);
+        let mut file = Self::parse(name, value, prefix, &path, &text)?;
+
+        // The agent sends the bytes of its file, so it keeps that file, and those bytes are masked.
+        if let Some(raw) = Self::report_invalid(&path, &text, &file.secrets) {
+            file.placeholder = None;
+            file.secrets
+                .extend(Self::parse(name, value, prefix, &path, &raw).into_iter().flat_map(|it| it.secrets));
+        }
+        Some(file)
+    }
+
+    /// Warns once if one of the secrets in the text of a file has an invalid byte.
+    ///
+    /// It then returns the file with one character for each byte. The masking also looks for a secret in that form,
+    /// so the secrets of this text match the bytes that a client sends, whatever their code page is.
+    pub fn report_invalid(path: &Path, text: &str, secrets: &[impl AsRef<str>]) -> Option<String> {
+        static REPORTED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+
+        let mut lines = secrets.iter().flat_map(|secret| secret.as_ref().lines());
+        let invalid = lines.find(|line| has_invalid_byte(line))?;
+        // A secret may be unescaped, and then differs from its line.
+        let index = text.lines().position(|line| line.contains(invalid));
+        let line = index.or_else(|| text.lines().position(has_invalid_byte))? + 1;
+        if lock(&REPORTED).insert(std::path::absolute(path).ok()?) {
+            tracing::warn!("{}:{line}: {INVALID_BYTE}, so that fencelab can use its secret", path.display());
+        }
+        Some(std::fs::read(path).ok()?.into_iter().map(char::from).collect())
+    }
+
+    fn parse(name: &str, value: &str, prefix: &str, path: &Path, text: &str) -> Option<Self> {
+        let subject = subject_of(name);
+        let mut secrets = settings::find(text);
 
         // Any word may happen to be the name of a file, so only what that calls a secret is one.
         let names_file = !prefix.is_empty() || subject.is_some() || value.contains(['/', '.']);
@@ -102,7 +136,7 @@ fn parts_of(line: &str) -> impl Iterator<Item = &str> {
 /// sent.
 fn read_text(path: &Path) -> Option<String> {
     let metadata = path.metadata().ok().filter(|it| it.is_file() && it.len() <= SIZE_LIMIT)?;
-    let text = fencelab_base::encoding::decode_with_unix_lines(&std::fs::read(path).ok()?);
+    let text = encoding::decode_with_unix_lines(&std::fs::read(path).ok()?);
 
     // A file of variables for a shell may begin like a script.
     let is_setting = |line: &str| line.contains('=') && !line.contains(['$', '(', '`']);
@@ -205,5 +239,26 @@ mod tests {
         ] {
             assert!(read(option, content.as_bytes()).is_none(), "{option}");
         }
+    }
+
+    #[test]
+    fn a_secret_with_an_invalid_byte_is_masked_as_the_agent_sends_it() {
+        // This is a Russian word in Windows-1251, and the euro sign of Windows-1252.
+        let password = b"\xef\xe0\xf0\xee\xeb\xfc\x80";
+        for (option, start) in [("password_file=PATH", &b""[..]), ("config=PATH", b"[pdu]\npassword = ")] {
+            let file = read(option, &[start, password, b"\n"].concat()).unwrap();
+            let mut known = fencelab_secrets::KnownSecrets::default();
+            for secret in &file.secrets {
+                known.add("password", secret.as_bytes());
+            }
+
+            assert!(known.find(password).contains(&(0..password.len())), "{option}");
+            assert_eq!(file.placeholder, None);
+        }
+    }
+
+    #[test]
+    fn an_invalid_byte_in_a_comment_changes_no_secret() {
+        assert_eq!(read("config=PATH", b"# K\xf6ln\npassword = walnut\n").unwrap().secrets, ["walnut"]);
     }
 }

@@ -101,3 +101,13 @@ proptest! {
         let _ = DeviceSpec::parse(Path::new("d.toml"), &text, Path::new("."));
     }
 }
+
+#[test]
+fn an_invalid_byte_in_a_value_is_refused_with_its_place() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("device.toml"), b"[device] # K\xf6ln\nvendor = 'K\xf6ln'\n").unwrap();
+
+    let error = fencelab_devices::DeviceSpec::load(folder.path()).err().unwrap().to_string();
+
+    assert!(error.contains("device.toml:2:12: this line has a byte that is not valid UTF-8"), "{error}");
+}

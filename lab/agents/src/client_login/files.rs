@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use fencelab_devices::DeviceLogin;
 use fencelab_exec::programs::find_program;
 use fencelab_recorder::run::RecordedCommand;
+use fencelab_transcript::call::SecretFile;
 
 use super::{FoundLogin, LoginSource, options, variables};
 
@@ -137,6 +138,7 @@ pub(super) fn logins_in_scripts(command: &RecordedCommand) -> Vec<FoundLogin> {
         let of_commands = Vec::from_iter(script.split(['\n', '|', ';', '&']).map(login_of_code));
         login.0.retain(|key, _| key == "password" || of_commands.iter().any(|it| it.get(key).is_some()));
         if login.get("password").is_some_and(|password| !password.starts_with('$')) {
+            SecretFile::report_invalid(&file.path, &file.text, &Vec::from_iter(login.0.values()));
             logins.push(FoundLogin { source: LoginSource::Script { name: file.name() }, login });
         }
     }

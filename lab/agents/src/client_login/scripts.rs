@@ -2,6 +2,7 @@
 
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_secrets::constants::find_secrets;
+use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::SHORTEST;
 use fencelab_transcript::values::ValueSorter;
 
@@ -19,11 +20,16 @@ impl<'a> CommandScripts<'a> {
 
     /// Returns the constants that are assigned to the name of a secret, as in `PASSWORD=walnut`.
     pub(crate) fn secrets(&self) -> Vec<String> {
-        let constants = self.files.iter().flat_map(|file| find_secrets(&file.text, is_shell(file)));
+        let mut secrets = Vec::new();
+        for file in &self.files {
+            let constants = find_secrets(&file.text, is_shell(file));
+            let raw = SecretFile::report_invalid(&file.path, &file.text, &constants).unwrap_or_default();
+            secrets
+                .extend(constants.into_iter().chain(find_secrets(&raw, is_shell(file))).map(str::to_owned));
+        }
         // Without a name around it, a short secret cannot be told from the number of a plug.
-        let secrets =
-            constants.filter(|value| value.len() >= SHORTEST && !self.command.intent().has_word(value));
-        secrets.map(str::to_owned).collect()
+        secrets.retain(|value| value.len() >= SHORTEST && !self.command.intent().has_word(value));
+        secrets
     }
 
     /// Returns the text of the command and of its files.

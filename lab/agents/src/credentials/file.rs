@@ -13,7 +13,7 @@
 
 use std::path::Path;
 
-use fencelab_base::encoding::{DecodedText, decode};
+use fencelab_base::encoding;
 use fencelab_base::input::InputKind;
 use fencelab_common::exit::{ExitKind, VerbError};
 use fencelab_common::output;
@@ -80,10 +80,11 @@ pub(crate) fn read(path: &Path, file_format: &LoginFileFormat) -> Result<Vec<Log
     let hint = file_format.hint;
     let error_at =
         |line: usize, what: &str| VerbError::new(ExitKind::Input, format!("{name}:{line}:1: {what}; {hint}"));
-    let DecodedText { text, is_guessed } = decode(&output::read(path, InputKind::Settings)?);
-    if is_guessed {
-        eprintln!("fencelab: {name} is not UTF-8, so it is read as Latin-1 (Windows-1252)");
+    let bytes = output::read(path, InputKind::Settings)?;
+    if let Some(line) = encoding::find_invalid_line(&bytes) {
+        return Err(VerbError::new(ExitKind::Input, format!("{name}:{line}:1: {}", encoding::INVALID_BYTE)));
     }
+    let text = encoding::decode(&bytes);
     let mut logins: Vec<LoginEntry> = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let line = line.trim();
@@ -126,7 +127,7 @@ mod tests {
         hint: "write user=… and password=…",
     };
 
-    fn parse_logins(text: &str) -> Result<Vec<LoginEntry>, String> {
+    fn parse_logins(text: impl AsRef<[u8]>) -> Result<Vec<LoginEntry>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
         read(file.path(), &SHAPE).map_err(|failure| failure.error.to_string())
@@ -157,7 +158,7 @@ mod tests {
             ("password=\"", "\""),
         ] {
             assert_eq!(
-                parse_logins(&format!("{line}\n")).ok().unwrap()[0].get("password").as_deref(),
+                parse_logins(format!("{line}\n")).ok().unwrap()[0].get("password").as_deref(),
                 Some(password),
                 "{line}"
             );
@@ -170,5 +171,13 @@ mod tests {
         assert!(error.contains(":2:1: unknown key") && !error.contains("geheim"), "{error}");
         assert!(parse_logins("user=root\ngeheim\n").err().unwrap().contains(":2:1: this line has no `=`"));
         assert!(parse_logins("# nothing\n").err().unwrap().contains("contains no login"));
+    }
+
+    #[test]
+    fn an_invalid_byte_is_refused_only_outside_comments() {
+        assert!(parse_logins(b"# K\xf6ln\nuser=root\n").is_ok());
+
+        let error = parse_logins(b"user=root\npassword=geheim\xe4\n").err().unwrap();
+        assert!(error.ends_with(&format!(":2:1: {}", encoding::INVALID_BYTE)), "{error}");
     }
 }

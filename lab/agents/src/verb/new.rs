@@ -109,6 +109,10 @@ fn piped_options(command: &[String]) -> Result<String, VerbError> {
             "standard input is too long for the options of an agent",
         ));
     }
+    if let Some(line) = fencelab_base::encoding::find_invalid_line(&input) {
+        let message = format!("standard input:{line}: {}", fencelab_base::encoding::INVALID_BYTE);
+        return Err(VerbError::new(ExitKind::Input, message));
+    }
     // Joined files may have a byte order mark before any option, which would hide it from all checks.
     Ok(fencelab_base::encoding::decode_with_unix_lines(&input).replace('\u{feff}', ""))
 }

@@ -1,6 +1,6 @@
 //! Finds the resources in one file, which may hold one of them, or many in lists, maps and saved exchanges.
 
-use fencelab_base::encoding::decode;
+use fencelab_base::encoding::{INVALID_BYTE, decode, has_invalid_byte};
 use fencelab_base::text::{JsonLines, TextNotes};
 use serde_json::{Map, Value};
 
@@ -112,6 +112,8 @@ struct ParsedFile {
     values: Vec<Value>,
     /// The numbers of the lines between the values that are no headings or header fields.
     unknown: Vec<usize>,
+    /// The numbers of the lines in which a value has an invalid byte.
+    invalid: Vec<usize>,
     /// The line and the cause of the first error.
     error: Option<String>,
 }
@@ -131,6 +133,9 @@ fn parse(text: &str) -> ParsedFile {
         let length = match parsed {
             Some(Ok(value)) => {
                 file.values.push(value);
+                let lines = (line..).zip(rest[..stream.byte_offset()].lines());
+                file.invalid
+                    .extend(lines.filter(|(_, text)| has_invalid_byte(text)).map(|(number, _)| number));
                 is_in_head = false;
                 rest.len() - rest[stream.byte_offset()..].trim_start().len()
             }
@@ -158,13 +163,15 @@ fn parse(text: &str) -> ParsedFile {
 
 /// Parses a file. Only one that is not plain JSON is taken to come from a terminal or a mail.
 fn parse_file(bytes: &[u8]) -> (ParsedFile, TextNotes) {
-    let file = parse(&decode(bytes).text);
-    if file.error.is_none() && file.unknown.is_empty() {
-        return (file, TextNotes::default());
+    let mut file = parse(&decode(bytes));
+    let mut notes = TextNotes::default();
+    if file.error.is_some() || !file.unknown.is_empty() {
+        drop(file);
+        let text;
+        (text, notes) = JsonLines::read(bytes);
+        file = parse(&decode(&text));
     }
-    drop(file);
-    let (text, mut notes) = JsonLines::read(bytes);
-    let file = parse(&decode(&text).text);
+    file.invalid.iter().for_each(|line| notes.add(INVALID_BYTE, *line));
     if !file.values.is_empty() {
         file.unknown.iter().for_each(|line| notes.add("this line is not JSON, and is left out", *line));
     }

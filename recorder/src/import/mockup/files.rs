@@ -42,7 +42,7 @@ pub fn recognise(path: &Path) -> bool {
 
 /// Returns whether the start of a file has resources, and is not that of another recording.
 fn has_resources(start: &[u8]) -> bool {
-    let text = decode(start).text;
+    let text = decode(start);
     if !text.contains("\"@odata.id\"") {
         return false;
     }

@@ -290,3 +290,14 @@ fn a_collection_that_leads_to_no_saved_member_lists_the_saved_ones() {
     let warnings = assert_whole_folder(&[("a.json", SERVICE), ("b.json", &others), ("c.json", SYSTEM)]);
     assert!(warnings.contains("list the saved members instead (1): /redfish/v1/Systems"), "{warnings}");
 }
+
+#[test]
+fn a_value_with_an_invalid_byte_gets_a_warning() {
+    let folder = write_files(&[("index.json", SERVICE)]);
+    let system = b"{\"@odata.id\":\"/redfish/v1/Systems/1\",\n\"Name\":\"K\xf6ln\"}";
+    std::fs::write(folder.path().join("system.json"), system).unwrap();
+
+    let warnings = imported(folder.path()).unwrap().warnings.join("; ");
+
+    assert!(warnings.contains("system.json:2: this line has a byte that is not valid UTF-8"), "{warnings}");
+}

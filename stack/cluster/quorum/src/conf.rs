@@ -1,5 +1,7 @@
 //! Parses the syntax of `corosync.conf`.
 
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
+
 use crate::NODES_MAX;
 
 const DEPTH_MAX: usize = 16;
@@ -19,6 +21,9 @@ pub enum ConfigError {
     /// A line is neither an option nor a brace.
     #[error("line {0}: expected `name: value`, `name {{` or `}}`; a comment starts with `#`")]
     BadLine(usize),
+    /// A line that is no comment has an invalid byte.
+    #[error("line {0}: {INVALID_BYTE}")]
+    InvalidByte(usize),
     /// The section with this line and name is not closed.
     #[error("line {0}: the section `{1}` lacks its `}}`")]
     OpenSection(usize, String),
@@ -114,13 +119,16 @@ impl ConfSection {
     /// Reads a file.
     ///
     /// # Errors
-    /// corosync would refuse its syntax.
+    /// corosync would refuse its syntax, or an option has an invalid byte.
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
         let mut current = Self::default();
         let mut outer = Vec::new();
         for (line, text) in (1..).zip(text.lines().map(str::trim)) {
             if text.is_empty() || text.starts_with('#') {
                 continue;
+            }
+            if has_invalid_byte(text) {
+                return Err(ConfigError::InvalidByte(line));
             }
             if let Some((name, rest)) = text.split_once('{') {
                 if !rest.is_empty() {
@@ -236,6 +244,7 @@ mod tests {
             (&"a {\n".repeat(17), ConfigError::TooDeep(17)),
             ("a {\n}\n}", ConfigError::StrayBrace(3)),
             ("# comment\n\n// comment", ConfigError::BadLine(3)),
+            ("# K\u{fffd}ln\nname: k\u{fffd}ln", ConfigError::InvalidByte(2)),
             ("a {\nb {\n}", ConfigError::OpenSection(1, "a".to_owned())),
         ] {
             assert_eq!(ConfSection::parse(text).unwrap_err(), error);

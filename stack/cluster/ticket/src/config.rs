@@ -4,6 +4,8 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
+
 /// An error in booth's configuration file.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
 pub enum ConfigError {
@@ -32,6 +34,9 @@ pub enum LineError {
     /// Its value has only one quote.
     #[error("the closing quote is missing")]
     OpenQuote,
+    /// The name or the value has an invalid byte.
+    #[error("{INVALID_BYTE}")]
+    InvalidByte,
     /// There is no option of this name.
     #[error("{0:?} is no option of booth; options are in lower case")]
     UnknownOption(String),
@@ -197,6 +202,9 @@ fn split_line(line: &str) -> Result<(&str, &str), LineError> {
         Some(quote @ ('"' | '\'')) => value[1..].split_once(quote).ok_or(LineError::OpenQuote)?.0,
         _ => value.split_once('#').map_or(value, |(value, _)| value.trim()),
     };
+    if has_invalid_byte(option) || has_invalid_byte(value) {
+        return Err(LineError::InvalidByte);
+    }
     Ok((option.trim(), value))
 }
 
@@ -377,6 +385,10 @@ mod tests {
             ("site=third", "third is listed twice"),
             ("site=fourth", "no address or known host"),
             ("authfile='key", "closing quote"),
+            (
+                "port=1 # K\u{fffd}ln\nauthfile=k\u{fffd}ln",
+                "line 6: this line has a byte that is not valid UTF-8",
+            ),
             ("transport=sctp", "transport must be UDP"),
             ("port=65536", "below 65536"),
             ("retries=2", "3 to 100"),

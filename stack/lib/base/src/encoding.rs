@@ -1,10 +1,20 @@
 //! Decodes text files from the encodings in which people and programs save them. Every reader of such a file
 //! starts here.
+//!
+//! A file is UTF-8, unless its byte-order mark names UTF-16. An invalid byte becomes U+FFFD. That does no harm in a
+//! comment, but the reader must report it in a value.
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8};
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind;
+
+use crate::position::TextPosition;
+
+/// The message for a value with an invalid byte. The reader puts the file and the line before it.
+pub const INVALID_BYTE: &str = "this line has a byte that is not valid UTF-8; save the file as UTF-8";
 
 /// The number of bytes at the start of a file that show its encoding.
 const START_BYTES: u64 = 4;
@@ -54,28 +64,49 @@ fn marked_encoding(bytes: &[u8]) -> (&'static Encoding, usize) {
     Encoding::for_bom(bytes).filter(|_| !is_telnet && !is_utf32).unwrap_or((UTF_8, 0))
 }
 
-/// The decoded text of a file that a person wrote.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct DecodedText {
-    /// The text.
-    pub text: String,
-    /// Whether its encoding was guessed: it is not UTF-8, and was read as Windows-1252, which contains Latin-1.
-    pub is_guessed: bool,
-}
-
-/// Decodes a text that a person wrote, whatever editor saved it.
+/// Decodes a text that a person wrote.
 #[must_use]
-pub fn decode(bytes: &[u8]) -> DecodedText {
-    let unmarked = if str::from_utf8(bytes).is_ok() { UTF_8 } else { WINDOWS_1252 };
-    let (text, used, _) = unmarked.decode(bytes);
-    let text = if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\r\n") };
-    DecodedText { text, is_guessed: used == WINDOWS_1252 }
+pub fn decode(bytes: &[u8]) -> String {
+    let (text, ..) = UTF_8.decode(bytes);
+    if text.contains('\n') { text.into_owned() } else { text.replace('\r', "\r\n") }
 }
 
 /// Decodes a text like [`decode`], and ends all its lines with a single line feed.
 #[must_use]
 pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
-    decode(bytes).text.replace("\r\n", "\n").replace('\r', "\n")
+    decode(bytes).replace("\r\n", "\n").replace('\r', "\n")
+}
+
+/// Returns whether a part of a decoded text had an invalid byte.
+#[must_use]
+pub fn has_invalid_byte(part: &str) -> bool {
+    part.contains(char::REPLACEMENT_CHARACTER)
+}
+
+/// Returns the number of the first line with an invalid byte, except for lines that begin with `#`.
+#[must_use]
+pub fn find_invalid_line(bytes: &[u8]) -> Option<usize> {
+    let is_invalid = |line: &str| has_invalid_byte(line) && !line.trim_start().starts_with('#');
+    Some(damaged_text(bytes)?.lines().position(is_invalid)? + 1)
+}
+
+/// Returns the position of the first invalid byte in a TOML file, except for those in comments.
+#[must_use]
+pub fn find_invalid_in_toml(bytes: &[u8]) -> Option<TextPosition> {
+    let text = damaged_text(bytes)?;
+    let mut tokens = Source::new(&text).lex().filter(|token| token.kind() != TokenKind::Comment);
+    let offset = tokens.find_map(|token| {
+        let (start, end) = (token.span().start(), token.span().end());
+        Some(start + text.get(start..end)?.find(char::REPLACEMENT_CHARACTER)?)
+    })?;
+    Some(TextPosition::from_offset(&text, offset))
+}
+
+/// Returns the text of a file if it has an invalid byte. A valid file may contain U+FFFD itself, for example if it
+/// quotes a console.
+fn damaged_text(bytes: &[u8]) -> Option<String> {
+    let (_, _, has_errors) = UTF_8.decode(bytes);
+    has_errors.then(|| decode_with_unix_lines(bytes))
 }
 
 #[cfg(test)]
@@ -102,16 +133,34 @@ mod tests {
             assert_eq!(to_utf8(&bytes), text.as_bytes(), "{}", bytes.escape_ascii());
             let all: io::Result<Vec<u8>> = read(Cursor::new(bytes.clone())).unwrap().bytes().collect();
             assert_eq!(all.unwrap(), text.as_bytes(), "{}", bytes.escape_ascii());
-            assert_eq!(decode(&bytes), DecodedText { text: text.into(), is_guessed: false });
+            assert_eq!(decode(&bytes), text);
         }
-        assert_eq!(
-            decode(b"user=a\rpassword=b\r").text.lines().collect::<Vec<_>>(),
-            ["user=a", "password=b"]
-        );
+        assert_eq!(decode(b"user=a\rpassword=b\r").lines().collect::<Vec<_>>(), ["user=a", "password=b"]);
         let latin = b"user=j\xf6rg\n";
-        assert_eq!(decode(latin), DecodedText { text: text.into(), is_guessed: true });
+        assert_eq!(decode(latin), "user=j\u{fffd}rg\n");
         assert_eq!(to_utf8(latin), &latin[..], "a device may have said these bytes");
         let telnet = &b"\xff\xfe\x01\xff\xfb\x03"[..];
         assert_eq!((to_utf8(b"\r\0\r\0"), to_utf8(telnet)), (b"\r\0\r\0"[..].into(), telnet.into()));
+    }
+
+    #[test]
+    fn an_invalid_byte_is_found_outside_comments() {
+        assert_eq!(find_invalid_line(b" # J\xf6rg\r\nuser=j\xc3\xb6rg\r\n"), None);
+        assert_eq!(find_invalid_line(b"# J\xf6rg\ruser=a\rpassword=#\xf6\r"), Some(3));
+        assert_eq!(find_invalid_line(b"\xff\xfea\0\n\0\0\xd8b\0"), Some(2), "half of a surrogate pair");
+    }
+
+    #[test]
+    fn toml_decides_what_a_comment_is() {
+        for (bytes, position) in [
+            (&b"# K\xf6ln\na = 'x' # K\xf6ln\n"[..], None),
+            ("a = '\u{fffd}'".as_bytes(), None),
+            (b"# K\xf6ln\r\na = '# K\xf6ln'", Some("2:9")),
+            (b"a = \"\"\"\n# K\xf6ln\"\"\"", Some("2:4")),
+            (b"[k\xf6ln]", Some("1:3")),
+        ] {
+            let found = find_invalid_in_toml(bytes).map(|position| position.to_string());
+            assert_eq!(found.as_deref(), position, "{}", bytes.escape_ascii());
+        }
     }
 }

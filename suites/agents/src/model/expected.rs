@@ -28,6 +28,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use fencelab_base::encoding;
 use fencelab_base::input::InputKind;
 use fencelab_base::position::TextPosition;
 use fencelab_devices::fault::{Entry, FaultTrait};
@@ -115,7 +116,7 @@ pub enum ExpectedError {
         /// The parser's error, with its position.
         error: Box<toml::de::Error>,
     },
-    /// An entry without a reason, or one for a property that does not exist.
+    /// A wrong entry, such as one without a reason or for a property that does not exist.
     #[error("{file}:{line}: {what}", file = file.display())]
     Entry {
         /// Which file.
@@ -136,7 +137,14 @@ impl KnownFindings {
         let bytes = InputKind::Settings
             .read(file)
             .map_err(|error| ExpectedError::Unreadable { file: file.to_owned(), error })?;
-        Self::parse(file, &fencelab_base::encoding::decode(&bytes).text)
+        if let Some(TextPosition { line, .. }) = encoding::find_invalid_in_toml(&bytes) {
+            return Err(ExpectedError::Entry {
+                file: file.to_owned(),
+                line,
+                what: encoding::INVALID_BYTE.to_owned(),
+            });
+        }
+        Self::parse(file, &encoding::decode(&bytes))
     }
 
     /// Reads the text of a file; `file` is for error texts.

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, Read};
 
+use fencelab_base::encoding::INVALID_BYTE;
 use fencelab_cib::Element;
 
 use super::cib::{CibDraft, values};
@@ -195,6 +196,10 @@ impl InputDraft {
         if !sbd::is_unambiguous(original) {
             let rule = "for systemd, a setting must be one line without `export` or a comment";
             self.add_unread(format!("{place} ({rule})"), UnreadSubject::Other);
+        }
+        if sbd::has_invalid_value(line) {
+            self.add_unread(format!("{place} ({INVALID_BYTE})"), UnreadSubject::Other);
+            return true;
         }
         self.sbd.read_line(line)
     }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_base::encoding::has_invalid_byte;
+
 // The timeouts that `sbd create` writes by default, in seconds.
 const DEFAULT_WATCHDOG_TIMEOUT: &str = "5";
 const DEFAULT_MSGWAIT: &str = "10";
@@ -40,6 +42,11 @@ fn setting() -> &'static regex::Regex {
 pub(super) fn is_unambiguous(line: &str) -> bool {
     let Some(found) = setting().captures(line.trim_start_matches([' ', '\t', '>'])) else { return true };
     !found[0].starts_with("export") && read_value(&found["value"]).1
+}
+
+/// Returns whether a line sets a variable to a value with an invalid byte.
+pub(super) fn has_invalid_value(line: &str) -> bool {
+    setting().captures(line).is_some_and(|found| has_invalid_byte(&unquoted(&found["value"])))
 }
 
 /// Returns the variables in a file of settings.

@@ -275,3 +275,13 @@ proptest! {
         let _ = CheckInput::read(&bytes[..]).map(try_check);
     }
 }
+
+#[test]
+fn a_setting_of_sbd_with_an_invalid_byte_is_not_understood() {
+    let settings = b"# K\xf6ln\nSBD_STARTMODE=always\nSBD_DEVICE=/dev/k\xf6ln\n";
+
+    let input = CheckInput::read(&[&settings[..], FORMS[2].as_bytes()].concat()[..]).unwrap();
+
+    let [unread] = &input.gaps.unread[..] else { panic!("{:?}", input.gaps.unread) };
+    assert!(unread.starts_with("line 3 of") && unread.contains("not valid UTF-8"), "{unread}");
+}

@@ -1,5 +1,7 @@
 //! Reads the PDU links of a SONiC test bed.
 
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
+
 use super::PowerCable;
 
 /// Replaces the spaces that spreadsheets and web pages leave, and removes invisible ones, so that names that look alike are equal.
@@ -34,17 +36,17 @@ pub(super) fn cables(text: &str, header: usize) -> Result<Vec<PowerCable>, Strin
     let mut cables = Vec::new();
     for row in reader.records() {
         let row = row.map_err(|error| error.to_string())?;
+        let line = header as u64 + row.position().map_or(0, csv::Position::line);
         let cell = |name: &str| {
             let cell = titles
                 .iter()
                 .zip(&row)
                 .find(|(title, cell)| title.eq_ignore_ascii_case(name) && !cell.is_empty());
-            cell.map(|(_, cell)| cell.to_owned()).ok_or_else(|| {
-                format!(
-                    "line {} has no {name}",
-                    header as u64 + row.position().map_or(0, csv::Position::line)
-                )
-            })
+            match cell {
+                None => Err(format!("line {line} has no {name}")),
+                Some((_, cell)) if has_invalid_byte(cell) => Err(format!("line {line}: {INVALID_BYTE}")),
+                Some((_, cell)) => Ok(cell.to_owned()),
+            }
         };
         if row.iter().any(|cell| !cell.is_empty()) {
             cables.push(PowerCable {

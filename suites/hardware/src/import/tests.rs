@@ -164,3 +164,18 @@ fn different_paths_at_one_host_are_different_devices() {
     assert_eq!(feeds(&draft), ["a|gw|1", "b|gw/2|1", "c|gw|1"]);
     assert!(draft.contains("# Warning") && !draft.contains("right"), "{draft}");
 }
+
+#[test]
+fn an_invalid_byte_is_refused_only_in_a_value() {
+    let table = "StartDevice,StartPort,EndDevice,Note\npdu,1,a,K\u{fffd}ln\n";
+    assert!(import(table, "").is_ok());
+    assert!(import(&port("pdu # K\u{fffd}ln"), "").is_ok());
+
+    for (text, line) in [(format!("{table}pdu,2,k\u{fffd}ln\n"), 3), (port("k\u{fffd}ln"), 5)] {
+        let error = import(&text, "").unwrap_err();
+        assert!(
+            error.contains(&format!("lab.yaml: line {line}")) && error.contains("not valid UTF-8"),
+            "{error}"
+        );
+    }
+}

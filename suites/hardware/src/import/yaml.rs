@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
 use yaml_rust2::parser::{Event, Parser, Tag};
 use yaml_rust2::scanner::TScalarStyle;
 
@@ -158,6 +159,9 @@ impl YamlLoader<'_> {
         tag: Option<&Tag>,
         depth: usize,
     ) -> Result<YamlNode, String> {
+        if has_invalid_byte(text) {
+            return Err(source.error(INVALID_BYTE));
+        }
         let text = match tag.map(|tag| (&*tag.handle, &*tag.suffix)) {
             Some(("!", "template")) => {
                 python::substitute(text, self.variables).map_err(|what| source.error(&what))?

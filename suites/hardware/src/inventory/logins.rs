@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
 use fencelab_devices::DeviceLogin;
 
 use crate::{Error, settings};
@@ -18,6 +19,10 @@ pub(crate) fn read(path: &Path, mistakes: &mut Vec<String>) -> Result<LoginTable
     for (line_number, line) in (1..).zip(settings::read(path)?.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;
+        }
+        // This ends the reading, because a faulty lab may still try its logins on the devices.
+        if has_invalid_byte(line) {
+            return Err(Error::Input(format!("{}:{line_number}:1: {INVALID_BYTE}", path.display())));
         }
         if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
             section = Some(logins.entry(unquoted(name).to_owned()).or_default());
@@ -48,4 +53,19 @@ pub(crate) fn read(path: &Path, mistakes: &mut Vec<String>) -> Result<LoginTable
 fn unquoted(text: &str) -> &str {
     let text = text.trim();
     ['"', '\''].iter().find_map(|quote| text.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_byte_is_refused_only_outside_comments() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, b"# K\xf6ln\n[pdu]\npassword = K\xf6ln\n").unwrap();
+
+        let error = read(file.path(), &mut Vec::new()).err().unwrap();
+
+        assert_eq!(error.to_string(), format!("{}:3:1: {INVALID_BYTE}", file.path().display()));
+    }
 }

@@ -135,7 +135,7 @@ impl AssembledDevice {
         let (draft, sources_in_draft) = match &base {
             Some((_, files)) => {
                 let bytes = files.get(DESCRIPTION).map_or(&[][..], Vec::as_slice);
-                let description = fencelab_base::encoding::decode(bytes).text;
+                let description = fencelab_base::encoding::decode(bytes);
                 (DeviceDraft { description, files: files.clone(), notes: Vec::new(), proof: None }, 0)
             }
             None => draft(sources, &facts.device, agent)?,

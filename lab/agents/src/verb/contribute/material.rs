@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
+use fencelab_base::encoding;
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
 use fencelab_recorder::anonymize::{CleanDocuments, RecordedDocument};
 use fencelab_transcript::Transcript;
@@ -39,9 +40,26 @@ impl BaseDevice {
         let is_published = corpus.folders().or_exit(ExitKind::Input)?.iter().any(is_same);
         let mut base = Self { id: folder.id.clone(), files, is_published };
         if !is_published {
+            base.check_encodings(folder)?;
             base.declare(folder, facts)?;
         }
         Ok(base)
+    }
+
+    /// Refuses a text with an invalid byte, because a private name with that byte would not be found. Loading the
+    /// device checks its description.
+    fn check_encodings(&self, folder: &DeviceFolder) -> Result<(), VerbError> {
+        for (name, bytes) in &self.files {
+            if name != DESCRIPTION
+                && let Some(line) = encoding::find_invalid_line(bytes)
+                && !encoding::decode(bytes).contains('\0')
+            {
+                let message =
+                    format!("{}:{line}: {}", folder.path.join(name).display(), encoding::INVALID_BYTE);
+                return Err(VerbError::new(ExitKind::Input, message));
+            }
+        }
+        Ok(())
     }
 
     /// Writes the contributor's facts into the files of a draft. A transcript that has a licence and a vendor
@@ -60,7 +78,7 @@ impl BaseDevice {
         }
 
         if is_draft && let Some(bytes) = self.files.get_mut(DESCRIPTION) {
-            let mut text = description::with_plain_dashes(&fencelab_base::encoding::decode(bytes).text);
+            let mut text = description::with_plain_dashes(&encoding::decode(bytes));
             description::set_identity(&mut text, &facts.device).or_exit(ExitKind::Input)?;
             *bytes = text.into_bytes();
             self.id = facts.device_id();
@@ -170,6 +188,6 @@ fn document_of(name: &str, bytes: &[u8]) -> RecordedDocument {
     } else if let Ok(crawl @ Value::Object(_)) = serde_json::from_slice(bytes) {
         RecordedDocument::Crawl(crawl)
     } else {
-        RecordedDocument::Text(fencelab_base::encoding::decode(bytes).text)
+        RecordedDocument::Text(encoding::decode(bytes))
     }
 }

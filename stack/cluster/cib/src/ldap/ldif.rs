@@ -3,6 +3,7 @@
 use std::fmt;
 
 use data_encoding::BASE64;
+use fencelab_base::encoding::{INVALID_BYTE, has_invalid_byte};
 
 use crate::{CibErrorKind, Result};
 
@@ -59,6 +60,9 @@ pub(super) fn parse(text: &str) -> Result<Vec<LdifEntry>> {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
+        if has_invalid_byte(&line) {
+            return Err(error(INVALID_BYTE));
+        }
         let (name, value) = line.split_once(':').ok_or_else(|| error("expected `name: value` of LDIF"))?;
         let value = match value.strip_prefix(':') {
             Some(encoded) => {
@@ -80,4 +84,16 @@ pub(super) fn parse(text: &str) -> Result<Vec<LdifEntry>> {
         }
     }
     Ok(entries)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_byte_is_refused_only_outside_comments() {
+        let error = parse("# K\n \u{fffd}ln\ndn: cn=k\u{fffd}ln\n").err().unwrap().to_string();
+
+        assert!(error.contains(&format!("line 3: {INVALID_BYTE}")), "{error}");
+    }
 }

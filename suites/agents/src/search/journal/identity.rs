@@ -108,7 +108,7 @@ pub(super) fn head(plan: &Plan, pairs: &[TestPair]) -> Result<JournalHead, Journ
 /// of keys do not count. `read` returns a file of the device's folder.
 fn description(read: &dyn Fn(&str) -> Option<Vec<u8>>) -> String {
     let file = read("device.toml").unwrap_or_default();
-    let Ok(mut values) = toml::from_str::<Value>(&fencelab_base::encoding::decode(&file).text) else {
+    let Ok(mut values) = toml::from_str::<Value>(&fencelab_base::encoding::decode(&file)) else {
         return checksum(&file);
     };
     values.sort_all_objects();
