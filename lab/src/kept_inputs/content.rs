@@ -5,7 +5,6 @@ use std::fs::File;
 use std::io::Read;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
-use std::sync::LazyLock;
 
 use fencelab_agent_verbs::credentials;
 use fencelab_base::encoding::to_utf8;
@@ -16,13 +15,14 @@ use fencelab_recorder::import;
 use fencelab_transcript::TranscriptReader;
 use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::given;
-use regex::Regex;
+use regex::{Regex, regex};
 
 /// How the reports of all verbs begin, but for JSON: a page, JUnit, a drawing, Markdown and lcov.
-static REPORT_START: LazyLock<Regex> = LazyLock::new(|| {
-    let start = r"^\s*(?:(?i:<!doctype html)|(?:<\?xml[^>]*>\s*)?<(?:testsuites?|svg)\b|## (?:\S+ )?fencelab\b|TN:|SF:)";
-    Regex::new(start).expect("the pattern is valid")
-});
+fn report_start_pattern() -> &'static Regex {
+    regex!(
+        r"^\s*(?:(?i:<!doctype html)|(?:<\?xml[^>]*>\s*)?<(?:testsuites?|svg)\b|## (?:\S+ )?fencelab\b|TN:|SF:)"
+    )
+}
 
 /// What a file holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -91,7 +91,7 @@ impl FileContent {
             return Self::Input(UserInput::Transcript);
         }
         // Reports quote logs, commands and dialogues, so they are recognised before those.
-        if REPORT_START.is_match(&text) || envelope::begins_like_report(&text) {
+        if report_start_pattern().is_match(&text) || envelope::begins_like_report(&text) {
             return Self::Report;
         }
 

@@ -1,18 +1,15 @@
 //! Renders the help of all commands as one page of Markdown: the short help for a clone, and the long help for the book.
 
-use std::sync::LazyLock;
-
 use clap::{Arg, Command, CommandFactory};
-use regex::{Captures, Regex};
+use regex::{Captures, Regex, regex};
 
 use crate::cli::Cli;
 use crate::help::{GROUPS, short};
 
 /// What needs care in a text of the help: code, a page of the manual, an option, and the signs of Markdown.
-static MARKUP: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"`[^`]*`|docs/(?<page>[\w/-]+\.md)|(?<option>\B--[a-z][a-z0-9-]*)|(?<sign>[*<\[]|\b_)")
-        .unwrap()
-});
+fn markup_pattern() -> &'static Regex {
+    regex!(r"`[^`]*`|docs/(?<page>[\w/-]+\.md)|(?<option>\B--[a-z][a-z0-9-]*)|(?<sign>[*<\[]|\b_)")
+}
 
 pub(super) fn render() -> String {
     let mut root = Cli::command().disable_help_subcommand(true);
@@ -160,5 +157,5 @@ fn prose(text: &str) -> String {
         (.., Some(sign)) => format!("\\{}", sign.as_str()),
         _ => found[0].to_owned(),
     };
-    MARKUP.replace_all(text, replace).into_owned()
+    markup_pattern().replace_all(text, replace).into_owned()
 }

@@ -1,12 +1,10 @@
 //! Decodes the escapes of URLs, JSON, XML and terminals, and remembers where each byte came from.
 
 use std::ops::Range;
-use std::sync::LazyLock;
 
-use regex::bytes::Regex;
+use regex::bytes::regex;
 
 use super::edit::TextEdit;
-use super::shapes::pattern;
 
 /// The number of escapes that may be nested in each other.
 const ESCAPE_DEPTH_MAX: usize = 3;
@@ -25,24 +23,23 @@ pub(super) fn decoded(text: &[u8]) -> Vec<u8> {
 
 /// Returns the text after each round of decoding that changes it.
 pub(super) fn layers(text: &[u8]) -> Vec<DecodedText> {
-    static ESCAPE: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(concat!(
-            r#"%[0-9a-f]{2}|(?-i:\\u)[0-9a-f]{4}|(?-i:\\[nrt"/\\])|&#x?[0-9a-f]{1,6};|&(?:amp|lt|gt|quot|apos|nbsp);"#,
-            r"|\x1b\[[0-9;?]*[a-z]|\x00"
-        ))
-    });
+    let escape_pattern = regex!(
+        r#"(?ix-u)
+        %[0-9a-f]{2}|(?-i:\\u)[0-9a-f]{4}|(?-i:\\[nrt"/\\])|&\#x?[0-9a-f]{1,6};|&(?:amp|lt|gt|quot|apos|nbsp);
+        |\x1b\[[0-9;?]*[a-z]|\x00"#
+    );
     let mut layers: Vec<DecodedText> = Vec::new();
     while layers.len() < ESCAPE_DEPTH_MAX {
         let outer = layers.last();
         let bytes = outer.map_or(text, |outer| &outer.bytes);
-        if !ESCAPE.is_match(bytes) {
+        if !escape_pattern.is_match(bytes) {
             break;
         }
         let source = |range: Range<usize>| outer.map_or(range.clone(), |outer| outer.source(range));
         let mut inner = DecodedText { bytes: Vec::new(), sources: Vec::new() };
         let mut copied_to = 0;
         // An empty escape at the end makes the loop copy the rest of the text.
-        let escapes = ESCAPE.find_iter(bytes).map(|escape| escape.range());
+        let escapes = escape_pattern.find_iter(bytes).map(|escape| escape.range());
         for escape in escapes.chain(std::iter::once(bytes.len()..bytes.len())) {
             inner.bytes.extend(&bytes[copied_to..escape.start]);
             inner.sources.extend((copied_to..escape.start).map(|at| source(at..at + 1)));

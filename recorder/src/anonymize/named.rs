@@ -3,12 +3,11 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-use regex::bytes::{Captures, Regex};
+use regex::bytes::{Captures, Regex, regex};
 use serde_json::{Map, Value};
 
 use super::escapes;
 use super::kind::{FieldRole, PrivateKind, field_role};
-use super::shapes::pattern;
 use super::survey::PrivacySurvey;
 
 /// The members and texts that were read already. A crawl repeats most of them.
@@ -99,22 +98,19 @@ impl PrivacySurvey {
 
     /// Reads the pairs of a name and a value in XML, HTML, forms and scripts.
     pub(super) fn read_markup(&mut self, text: &[u8]) {
-        static PAIRS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
-            [
-                // `<HostName>pdu-a</HostName>`
-                r#"<(?:\w+:)?([\w.-]+)(?:\s[^<>]*)?>([^<>]+)</"#,
-                // `<SERVER_NAME VALUE="db1"/>`
-                r#"<([\w.-]+)\s+value\s*=\s*["']([^"']*)"#,
-                // `<input name="hostname" value="pdu-a">`
-                r#"\bname\s*=\s*["']([^"']+)["'][^<>]*?\svalue\s*=\s*["']([^"']*)"#,
-                // `hostname="pdu-a"` or `"hostname": "pdu-a"`
-                r#"([\w.-]+)"?\s*[=:]\s*"([^"\r\n]*)""#,
-                // `hostname=pdu-a`
-                r#"([\w.-]+)=([^\s&;,"'<>]+)"#,
-            ]
-            .map(pattern)
-        });
-        for (index, pairs) in PAIRS.iter().enumerate() {
+        let pair_patterns = [
+            // `<HostName>pdu-a</HostName>`
+            regex!(r#"(?i-u)<(?:\w+:)?([\w.-]+)(?:\s[^<>]*)?>([^<>]+)</"#),
+            // `<SERVER_NAME VALUE="db1"/>`
+            regex!(r#"(?i-u)<([\w.-]+)\s+value\s*=\s*["']([^"']*)"#),
+            // `<input name="hostname" value="pdu-a">`
+            regex!(r#"(?i-u)\bname\s*=\s*["']([^"']+)["'][^<>]*?\svalue\s*=\s*["']([^"']*)"#),
+            // `hostname="pdu-a"` or `"hostname": "pdu-a"`
+            regex!(r#"(?i-u)([\w.-]+)"?\s*[=:]\s*"([^"\r\n]*)""#),
+            // `hostname=pdu-a`
+            regex!(r#"(?i-u)([\w.-]+)=([^\s&;,"'<>]+)"#),
+        ];
+        for (index, pairs) in pair_patterns.iter().enumerate() {
             // The first pattern matches the content of an element.
             let is_element = index == 0;
             for found in pairs.captures_iter(text) {
@@ -133,12 +129,11 @@ impl PrivacySurvey {
 
     /// Reads `Label : value`, of which a line may have several, and the prompts of shells, such as `[anna@db1 ~]$`.
     fn read_labels(&mut self, text: &[u8]) {
-        static LABEL: LazyLock<Regex> = LazyLock::new(|| {
-            pattern(r"([a-z][\w/#-]*(?: [a-z#][\w/#-]*){0,3})[ \t.]*(?::|= ) {0,24}([^\s:]\S*(?: \S+)*)")
-        });
-        static PROMPT: LazyLock<Regex> =
-            LazyLock::new(|| pattern(r"(?m)^\[?([a-z][\w.-]*@[a-z][\w.-]*)[^\r\n]{0,40}[$#>]"));
-        for found in LABEL.captures_iter(text) {
+        let label_pattern = regex!(
+            r"(?i-u)([a-z][\w/#-]*(?: [a-z#][\w/#-]*){0,3})[ \t.]*(?::|= ) {0,24}([^\s:]\S*(?: \S+)*)"
+        );
+        let prompt_pattern = regex!(r"(?im-u)^\[?([a-z][\w.-]*@[a-z][\w.-]*)[^\r\n]{0,40}[$#>]");
+        for found in label_pattern.captures_iter(text) {
             // A label without a value is followed by the next label.
             let is_label =
                 found[2].ends_with(b":") || text[end(&found)..].trim_ascii_start().starts_with(b":");
@@ -152,7 +147,7 @@ impl PrivacySurvey {
                 _ => {}
             }
         }
-        for found in PROMPT.captures_iter(text) {
+        for found in prompt_pattern.captures_iter(text) {
             self.add(PrivateKind::User, &found[1]);
         }
     }
@@ -160,18 +155,19 @@ impl PrivacySurvey {
     /// Reads the rows that have a number, a name and a state, such as ` 3: mail: On`.
     fn read_tables(&mut self, text: &[u8]) {
         static ROW: LazyLock<Regex> = LazyLock::new(|| {
-            pattern(concat!(
-                r"(?m)(?:^|\r)[ \t|>*]*(?:(?:outlet|plug|port) *)?(?:\.?[a-z]{0,2}\d+(?:[:.-]\d+)?|-)[-:.)|\t ]+",
+            Regex::new(concat!(
+                r"(?im-u)(?:^|\r)[ \t|>*]*(?:(?:outlet|plug|port) *)?(?:\.?[a-z]{0,2}\d+(?:[:.-]\d+)?|-)[-:.)|\t ]+",
                 r#""?([^\s|:"]+(?: [^\s|:"]+)*?)"?(?: *[:|,\t][ \t]*| {2,}| -+ )"#,
                 r"(?:[^\r\n]*?[ |:])??[(\[]?(?:on|off|running|shut off|paused|stopped)\b"
-            ))
+            )).expect("the pattern is valid")
         });
         // `Outlet 3 (mail)`
-        static ALIAS: LazyLock<Regex> =
-            LazyLock::new(|| pattern(r#"\b(?:outlet|plug|port) *\d+ *[("\[]([^)"\]\r\n]+)"#));
+        let alias_pattern = regex!(r#"(?i-u)\b(?:outlet|plug|port) *\d+ *[("\[]([^)"\]\r\n]+)"#);
         // `name=mail,id=3,state=Running`
-        static RECORD: LazyLock<Regex> = LazyLock::new(|| pattern(r"\bname=([^\s,]+),[^\r\n]*\bstate="));
-        for found in [&ROW, &ALIAS, &RECORD].into_iter().flat_map(|rows| rows.captures_iter(text)) {
+        let record_pattern = regex!(r"(?i-u)\bname=([^\s,]+),[^\r\n]*\bstate=");
+        for found in
+            [&*ROW, alias_pattern, record_pattern].into_iter().flat_map(|rows| rows.captures_iter(text))
+        {
             self.add_plug(&found[1]);
         }
     }
@@ -179,9 +175,8 @@ impl PrivacySurvey {
 
 /// Returns whether an element names a member of XML-RPC or a property of SOAP, and not a machine. `rest` follows its `</`.
 pub(super) fn is_name_of_pair(rest: &[u8]) -> bool {
-    static VALUE: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"^(?:\w+:)?name>\s*<(?:\w+:)?val(?:ue)?[\s/>]"));
-    VALUE.is_match(rest)
+    let value_pattern = regex!(r"(?i-u)^(?:\w+:)?name>\s*<(?:\w+:)?val(?:ue)?[\s/>]");
+    value_pattern.is_match(rest)
 }
 
 fn end(found: &Captures<'_>) -> usize {

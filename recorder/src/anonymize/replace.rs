@@ -1,15 +1,14 @@
 //! Finds the values of a table in texts and bytes, in every spelling, and replaces them.
 
 use std::net::Ipv4Addr;
-use std::sync::LazyLock;
 
-use regex::bytes::Regex;
+use regex::bytes::regex;
 
 use super::edit::{self, TextEdit, without_overlaps};
 use super::escapes;
 use super::kind::PrivateValue;
 use super::needles::{MatchRule, SearchNeedle, fold};
-use super::shapes::{self, pattern};
+use super::shapes;
 use super::table::ReplacementTable;
 use super::vocabulary::is_distinctive_v4;
 
@@ -84,14 +83,14 @@ impl ReplacementTable {
 
     /// Returns the edits of a text whose escapes are not decoded. Runs of hex and base64 are searched too. The edits may overlap.
     fn plain_edits(&self, text: &[u8]) -> Vec<TextEdit> {
-        static HEX: LazyLock<Regex> = LazyLock::new(|| pattern(r"[0-9a-f](?:[ :.,-]?[0-9a-f]){7,}"));
-        static BASE64_RUN: LazyLock<Regex> = LazyLock::new(|| pattern(r"[a-z0-9+/_-]{7,}"));
+        let hex_pattern = regex!(r"(?i-u)[0-9a-f](?:[ :.,-]?[0-9a-f]){7,}");
+        let base64_run_pattern = regex!(r"(?i-u)[a-z0-9+/_-]{7,}");
         let mut edits = self.needle_edits(text, 0);
         edits.extend(self.address_edits(text));
-        for run in HEX.find_iter(text) {
+        for run in hex_pattern.find_iter(text) {
             edits.extend(self.hex_edits(run.as_bytes()).into_iter().map(|edit| edit.shifted(run.start())));
         }
-        for run in BASE64_RUN.find_iter(text) {
+        for run in base64_run_pattern.find_iter(text) {
             edits.extend(self.base64_edits(run.as_bytes()).into_iter().map(|edit| edit.shifted(run.start())));
         }
         edits
@@ -253,12 +252,14 @@ fn keeping_columns(text: &[u8], mut edit: TextEdit) -> TextEdit {
 
 /// Overwrites certificates and public keys. They identify a machine, and a changed name would break their signature anyway.
 fn certificate_edits(text: &[u8]) -> Vec<TextEdit> {
-    static KEY: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r"-----BEGIN [A-Z0-9 ]+-----([a-z0-9+/=\\\s]+)-----END|(?:ssh-(?:rsa|dss|ed25519)|nistp\d+) (AAAA[a-z0-9+/\\]+)",
-        )
-    });
-    KEY.captures_iter(text).filter_map(|found| found.get(1).or(found.get(2))).map(overwrite_base64).collect()
+    let key_pattern = regex!(
+        r"(?i-u)-----BEGIN [A-Z0-9 ]+-----([a-z0-9+/=\\\s]+)-----END|(?:ssh-(?:rsa|dss|ed25519)|nistp\d+) (AAAA[a-z0-9+/\\]+)"
+    );
+    key_pattern
+        .captures_iter(text)
+        .filter_map(|found| found.get(1).or(found.get(2)))
+        .map(overwrite_base64)
+        .collect()
 }
 
 /// Returns an edit that turns all digits of base64 into `A`, and keeps the line ends and their escapes.

@@ -4,15 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::Ipv6Addr;
-use std::sync::LazyLock;
 
 use fencelab_base::hex;
 use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
-use regex::bytes::Regex;
+use regex::bytes::regex;
 use serde_json::Value;
 
 use super::kind::{PrivateKind, PrivateValue};
-use super::shapes::pattern;
 use super::snmp_index::{self, AddressTables};
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
@@ -157,13 +155,11 @@ fn as_text(bytes: &[u8]) -> Option<&[u8]> {
 
 /// Returns whether a text is a measurement, a version, a date or a row of states.
 fn is_reading(text: &[u8]) -> bool {
-    static READING: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r"^(?:v?[-+\d.,:/ ]*[a-z%]{0,3}|[a-z]{3} +\d+,? \d{4}.*|[\d/.:+TZ -]*|(?:\W*(?:on|off|yes|no))+\W*)$",
-        )
-    });
+    let reading_pattern = regex!(
+        r"(?i-u)^(?:v?[-+\d.,:/ ]*[a-z%]{0,3}|[a-z]{3} +\d+,? \d{4}.*|[\d/.:+TZ -]*|(?:\W*(?:on|off|yes|no))+\W*)$"
+    );
     // The pattern allows a unit of three letters without a number, but three letters alone may be a name.
-    READING.is_match(text) && !(text.len() == 3 && text.iter().all(u8::is_ascii_alphabetic))
+    reading_pattern.is_match(text) && !(text.len() == 3 && text.iter().all(u8::is_ascii_alphabetic))
 }
 
 /// Returns whether an event marks any action but a walk.
@@ -299,7 +295,7 @@ fn are_states(bytes: &[u8]) -> bool {
 
 /// Judges the texts of one column. Names of outlets differ from row to row, and are not sentences, dates or base64.
 fn read_column(survey: &mut PrivacySurvey, rows: &BTreeMap<&str, Vec<u8>>) {
-    static NO_NAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"=$|\d\d/\d\d/\d\d|\d 20\d\d$"));
+    let no_name_pattern = regex!(r"(?i-u)=$|\d\d/\d\d/\d\d|\d 20\d\d$");
     let is_sentence = |text: &&&Vec<u8>| {
         let is_word = |word: &&[u8]| word.len() >= 3 && word.iter().all(u8::is_ascii_alphabetic);
         text.split(|byte| *byte == b' ').filter(is_word).count() >= 3
@@ -314,7 +310,7 @@ fn read_column(survey: &mut PrivacySurvey, rows: &BTreeMap<&str, Vec<u8>>) {
     // A name may occur twice, because a machine may have two power supplies.
     let holds_names = words.len() >= FEWEST_NAMES
         && named_rows <= words.len() * 2
-        && !words.iter().any(|text| NO_NAME.is_match(text))
+        && !words.iter().any(|text| no_name_pattern.is_match(text))
         && words.iter().filter(is_sentence).count() * 2 < words.len();
     for serial in serials {
         survey.add_guess(PrivateKind::Serial, PrivateValue::Word(serial.clone()));

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::LazyLock;
 
 use fencelab_secrets::SecretMasker;
 use fencelab_secrets::fields::FieldFinder;
 use fencelab_secrets::http::{self, RawHttpMessage};
 use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
-use regex::bytes::Regex;
+use regex::bytes::{Regex, regex};
 
 use super::edit::{self, TextEdit};
 use super::escapes;
 use super::kind::PrivateKind;
-use super::shapes::pattern;
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
 use super::unknown::{DeviceNeed, UnknownSearch};
 
-static CHUNKED: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^transfer-encoding:.*chunked"));
+fn chunked_pattern() -> &'static Regex {
+    regex!(r"(?im-u)^transfer-encoding:.*chunked")
+}
 
 /// The turns of one side of one session, each with the index of its event.
 type SideTurns = Vec<(usize, Vec<u8>)>;
@@ -54,8 +54,8 @@ fn joined(turns: &SideTurns) -> Vec<u8> {
 
 /// Collects the private values of each side: those in its HTTP messages, and those in any other text.
 pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[TranscriptEvent]) {
-    static HEADER: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^host: *([^\s:\[]+)"));
-    static FIELD_NAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^([\w-]+):"));
+    let header_pattern = regex!(r"(?im-u)^host: *([^\s:\[]+)");
+    let field_name_pattern = regex!(r"(?im-u)^([\w-]+):");
     for turns in sides(events) {
         survey.place = place(file, &turns);
         survey.has_dialogues = true;
@@ -65,8 +65,8 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
             let head = &message.bytes[..head_length(message)];
             survey.read_shapes("", &escapes::decoded(head));
             survey.read_markup(&escapes::decoded(head));
-            HEADER.captures_iter(head).for_each(|host| survey.add(PrivateKind::Host, &host[1]));
-            for field in FIELD_NAME.captures_iter(head) {
+            header_pattern.captures_iter(head).for_each(|host| survey.add(PrivateKind::Host, &host[1]));
+            for field in field_name_pattern.captures_iter(head) {
                 let name = String::from_utf8_lossy(&field[1]).to_ascii_lowercase();
                 survey.member_names.extend(name.split('-').map(str::to_owned));
             }
@@ -130,19 +130,19 @@ fn search_content(search: &mut UnknownSearch<'_>, text: &[u8], from: Side) {
 
 /// Passes an HTTP message to the search: its head, the text around its chunks, and its content.
 fn search_message(search: &mut UnknownSearch<'_>, message: &RawHttpMessage<'_>, from: Side) {
-    static LENGTH: LazyLock<Regex> = LazyLock::new(|| pattern(r"^content-length: *\d+\s*$"));
-    static FIELD: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w-]+:"));
-    static READ_BY_THE_PEER: LazyLock<Regex> =
-        LazyLock::new(|| pattern("auth|cookie|location|action|content-type"));
+    let length_pattern = regex!(r"(?i-u)^content-length: *\d+\s*$");
+    let field_pattern = regex!(r"(?i-u)^[\w-]+:");
+    let read_by_the_peer_pattern = regex!("(?i-u)auth|cookie|location|action|content-type");
     let (head, body) = message.bytes.split_at(head_length(message));
-    for line in head.split(|byte| *byte == b'\n').filter(|line| !LENGTH.is_match(line)) {
+    for line in head.split(|byte| *byte == b'\n').filter(|line| !length_pattern.is_match(line)) {
         // The first line and the fields that the peer reads may be needed as a whole. Of any other field, only the name may.
-        let name = FIELD.find(line).filter(|name| !READ_BY_THE_PEER.is_match(name.as_bytes()));
+        let name =
+            field_pattern.find(line).filter(|name| !read_by_the_peer_pattern.is_match(name.as_bytes()));
         let (needed, value) = line.split_at(name.map_or(line.len(), |name| name.end()));
         search.read_words(needed, search.need_of(from));
         search.read_words(value, DeviceNeed::Unneeded);
     }
-    if CHUNKED.is_match(head) {
+    if chunked_pattern().is_match(head) {
         let chunks = chunks(body);
         let extensions = chunks.iter().map(|chunk| &body[chunk.digits.end..chunk.data.start]);
         let trailer = &body[chunks.last().map_or(0, |chunk| chunk.end)..];
@@ -153,18 +153,17 @@ fn search_message(search: &mut UnknownSearch<'_>, message: &RawHttpMessage<'_>, 
 
 /// Adds what is typed at a prompt for a user's name. The device need not echo it.
 fn read_logins(survey: &mut PrivacySurvey, events: &[TranscriptEvent]) {
-    static PROMPT: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"\b(?:login(?: as)?|user(?: ?name| ?id)?) *[:>] *$"));
-    static COMMAND: LazyLock<Regex> = LazyLock::new(|| pattern(r"^login (\S+) \*{8}"));
+    let prompt_pattern = regex!(r"(?i-u)\b(?:login(?: as)?|user(?: ?name| ?id)?) *[:>] *$");
+    let command_pattern = regex!(r"(?i-u)^login (\S+) \*{8}");
     // What has been typed so far, for each session that is at such a prompt.
     let mut typed = BTreeMap::<u32, Vec<u8>>::new();
     for event in events {
         match turn(event) {
-            Some((Side::Device, text)) if PROMPT.is_match(&escapes::decoded(&text)) => {
+            Some((Side::Device, text)) if prompt_pattern.is_match(&escapes::decoded(&text)) => {
                 typed.insert(event.session, Vec::new());
             }
             Some((Side::Agent, text)) => {
-                if let Some(login) = COMMAND.captures(&text) {
+                if let Some(login) = command_pattern.captures(&text) {
                     survey.add(PrivateKind::User, &login[1]);
                 }
                 let Some(line) = typed.get_mut(&event.session) else { continue };
@@ -240,23 +239,24 @@ fn console_edits(table: &ReplacementTable, text: &[u8], turns: &SideTurns) -> Ve
 }
 
 fn head_length(message: &RawHttpMessage<'_>) -> usize {
-    static END: LazyLock<Regex> = LazyLock::new(|| pattern(r"[^\r\n]\r?\n\r?\n"));
-    END.find(message.bytes).map_or(message.bytes.len(), |end| end.end())
+    let end_pattern = regex!(r"(?i-u)[^\r\n]\r?\n\r?\n");
+    end_pattern.find(message.bytes).map_or(message.bytes.len(), |end| end.end())
 }
 
 /// Returns the edits of HTTP messages, with those that keep their lengths and chunk sizes right.
 fn http_edits(table: &ReplacementTable, text: &[u8]) -> Vec<TextEdit> {
-    static LENGTH: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^content-length: *(\d+)"));
+    let length_pattern = regex!(r"(?im-u)^content-length: *(\d+)");
     let (messages, rest) = http::split(text);
     let mut all = Vec::new();
     let mut start = 0;
     for message in &messages {
         let (head, body) = message.bytes.split_at(head_length(message));
         let mut edits = table.edits(head);
-        let body_edits = if CHUNKED.is_match(head) { chunk_edits(table, body) } else { table.edits(body) };
+        let body_edits =
+            if chunked_pattern().is_match(head) { chunk_edits(table, body) } else { table.edits(body) };
         let length = edit::apply(body, &body_edits).len();
         if length != body.len()
-            && let Some(field) = LENGTH.captures(head).and_then(|field| field.get(1))
+            && let Some(field) = length_pattern.captures(head).and_then(|field| field.get(1))
             && let Ok(announced) = String::from_utf8_lossy(field.as_bytes()).parse::<usize>()
         {
             let bytes = announced.saturating_add(length).saturating_sub(body.len()).to_string().into_bytes();
@@ -282,10 +282,10 @@ struct ContentChunk {
 }
 
 fn chunks(body: &[u8]) -> Vec<ContentChunk> {
-    static SIZE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^([0-9a-f]{1,8})[^\n]*\n"));
+    let size_pattern = regex!(r"(?i-u)^([0-9a-f]{1,8})[^\n]*\n");
     let mut chunks = Vec::new();
     let mut at = 0;
-    while let Some(line) = SIZE.captures(&body[at..]) {
+    while let Some(line) = size_pattern.captures(&body[at..]) {
         let Ok(size @ 1..) = usize::from_str_radix(&String::from_utf8_lossy(&line[1]), 16) else { break };
         let start = at + line[0].len();
         let data = start..body.len().min(start.saturating_add(size));

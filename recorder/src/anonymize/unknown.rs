@@ -4,17 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
-use std::sync::LazyLock;
 
 use fencelab_base::hex;
 use fencelab_secrets::terms::words;
 use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
-use regex::bytes::{Captures, Regex};
+use regex::bytes::{Captures, regex};
 use serde_json::Value;
 
 use super::kind::PrivateValue;
 use super::named::is_name_of_pair;
-use super::shapes::pattern;
 use super::vocabulary::{is_common_bytes, is_numbered_by_owner, is_ordinary};
 use super::words::AcceptedWords;
 use super::{escapes, ipmi, snmp, streams};
@@ -108,26 +106,23 @@ impl<'a> UnknownSearch<'a> {
     /// Returns the places of the unknown words in a text without escapes.
     fn unknown_words(&self, text: &[u8]) -> Vec<Range<usize>> {
         // Times and object identifiers are understood, however many digits they have.
-        static TIME: LazyLock<Regex> = LazyLock::new(|| {
-            pattern(r"\b(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:\.\d{1,9})?Z?\b|\b1\.3\.6\.1(?:\.\d+)+\b")
-        });
+        let time_pattern =
+            regex!(r"(?i-u)\b(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:\.\d{1,9})?Z?\b|\b1\.3\.6\.1(?:\.\d+)+\b");
         // A dump such as `6d 61 69 6c` is unknown if its bytes spell an unknown word.
-        static DUMP: LazyLock<Regex> = LazyLock::new(|| pattern(r"\b[0-9a-f]{2}(?: [0-9a-f]{2}){3,}\b"));
+        let dump_pattern = regex!(r"(?i-u)\b[0-9a-f]{2}(?: [0-9a-f]{2}){3,}\b");
         // Telephone numbers and coordinates consist of numbers that are small enough to be understood.
-        static GROUPED_NUMBER: LazyLock<Regex> = LazyLock::new(|| {
-            pattern(
-                r"(?:\+\d{1,3} |\(\d{2,5}\) ?)\d{2,5}(?:[ /-]\d{2,5}){1,3}\b|\b\d{1,2}\.\d{4,}, ?-?\d{1,3}\.\d{4,}\b",
-            )
-        });
+        let grouped_number_pattern = regex!(
+            r"(?i-u)(?:\+\d{1,3} |\(\d{2,5}\) ?)\d{2,5}(?:[ /-]\d{2,5}){1,3}\b|\b\d{1,2}\.\d{4,}, ?-?\d{1,3}\.\d{4,}\b"
+        );
         let mut plain = text.to_vec();
-        TIME.find_iter(text).for_each(|time| plain[time.range()].fill(b' '));
+        time_pattern.find_iter(text).for_each(|time| plain[time.range()].fill(b' '));
         let mut unknown = self.accepted.unknown_words(&plain);
         let spells_word = |dump: &regex::bytes::Match<'_>| {
             let digits: Vec<u8> = dump.as_bytes().iter().copied().filter(|byte| *byte != b' ').collect();
             !self.accepted.has_word(&digits)
                 && !self.words_in_binary(&hex::decode(&digits).unwrap_or_default()).is_empty()
         };
-        for number in GROUPED_NUMBER.find_iter(&plain) {
+        for number in grouped_number_pattern.find_iter(&plain) {
             let parts = words(number.as_bytes());
             if let (Some(first), Some(last)) = (parts.first(), parts.last())
                 && !self.accepted.has_any_word_of(number.as_bytes())
@@ -135,7 +130,7 @@ impl<'a> UnknownSearch<'a> {
                 unknown.push(number.start() + first.start..number.start() + last.end);
             }
         }
-        unknown.extend(DUMP.find_iter(text).filter(spells_word).map(|dump| dump.range()));
+        unknown.extend(dump_pattern.find_iter(text).filter(spells_word).map(|dump| dump.range()));
         unknown
     }
 
@@ -227,15 +222,13 @@ impl<'a> UnknownSearch<'a> {
 
     /// Reads what a device answers. Clients look for the names in JSON and XML, but only for some of the values.
     pub(super) fn read_answer(&mut self, text: &[u8]) {
-        static JSON: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(?s)"((?:[^"\\]|\\.)*)"(\s*:)?"#));
-        static XML: LazyLock<Regex> =
-            LazyLock::new(|| pattern(r#"<([\w:.-]+)(?:\s[^<>]*)?>([^<>]+)</|([\w:.-]+)\s*=\s*"([^"<>]*)""#));
-        static END_OF_ELEMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r"</\w[\w:.-]*>|/>"));
-        static READ_BY_CLIENTS: LazyLock<Regex> =
-            LazyLock::new(|| pattern("state|status|power|result|error|message|action|xmlns|script$"));
+        let json_pattern = regex!(r#"(?is-u)"((?:[^"\\]|\\.)*)"(\s*:)?"#);
+        let xml_pattern = regex!(r#"(?i-u)<([\w:.-]+)(?:\s[^<>]*)?>([^<>]+)</|([\w:.-]+)\s*=\s*"([^"<>]*)""#);
+        let end_of_element_pattern = regex!(r"(?i-u)</\w[\w:.-]*>|/>");
+        let read_by_clients_pattern =
+            regex!("(?i-u)state|status|power|result|error|message|action|xmlns|script$");
         // A client builds its requests from a schema, so every word in it may matter.
-        static SCHEMA: LazyLock<Regex> =
-            LazyLock::new(|| pattern(r"<(?:\w+:)?(?:definitions|schema)\s[^<>]*xmlns"));
+        let schema_pattern = regex!(r"(?i-u)<(?:\w+:)?(?:definitions|schema)\s[^<>]*xmlns");
         let is_camel_case = |word: &&[u8]| {
             word.windows(2).any(|pair| pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase())
         };
@@ -246,7 +239,7 @@ impl<'a> UnknownSearch<'a> {
         let mut values = Vec::new();
         if text.trim_ascii_start().starts_with(b"{") || text.trim_ascii_start().starts_with(b"[") {
             let mut name: &[u8] = b"";
-            for found in JSON.captures_iter(text) {
+            for found in json_pattern.captures_iter(text) {
                 let Some(string) = found.get(1) else { continue };
                 let is_name = found.get(2).is_some();
                 if is_name {
@@ -257,11 +250,11 @@ impl<'a> UnknownSearch<'a> {
                     values.push((name, string.range()));
                 }
             }
-        } else if END_OF_ELEMENT.is_match(text) && !SCHEMA.is_match(text) {
+        } else if end_of_element_pattern.is_match(text) && !schema_pattern.is_match(text) {
             let is_value = |found: &Captures<'_>| {
                 found.get(0).is_some_and(|whole| !is_name_of_pair(&text[whole.end()..]))
             };
-            for found in XML.captures_iter(text).filter(is_value) {
+            for found in xml_pattern.captures_iter(text).filter(is_value) {
                 let pair = found.get(1).zip(found.get(2)).or(found.get(3).zip(found.get(4)));
                 if let Some((name, value)) = pair {
                     values.push((name.as_bytes(), value.range()));
@@ -271,7 +264,7 @@ impl<'a> UnknownSearch<'a> {
 
         // The values that no client interprets are read as data. All the rest may be needed.
         let mut rest = text.to_vec();
-        for (_, value) in values.into_iter().filter(|(name, _)| !READ_BY_CLIENTS.is_match(name)) {
+        for (_, value) in values.into_iter().filter(|(name, _)| !read_by_clients_pattern.is_match(name)) {
             self.read_value(&text[value.clone()], DeviceNeed::Unneeded);
             rest[value].fill(b' ');
         }

@@ -5,9 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
 use fencelab_secrets::terms::ORDINARY;
-use regex::bytes::Regex;
-
-use super::shapes::pattern;
+use regex::bytes::regex;
 
 /// The domains of standards and of examples.
 const PUBLIC_DOMAINS: &str = "dmtf.org w3.org xmlsoap.org oasis-open.org json-schema.org odata.org snia.org ietf.org iana.org \
@@ -104,9 +102,8 @@ pub(super) fn is_public_domain(name: &str) -> bool {
     // The labels before a domain, with a dot on each side: `.redfish.` in `redfish.dmtf.org`, and `.` in `dmtf.org`.
     let host_in = |domain: &str| name.strip_suffix(domain).filter(|host| host.ends_with('.'));
     // A service has one label, and perhaps a region such as `us-east-1`. Any further label is that of a bucket or a machine.
-    static SERVICE: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"^\.(?:[a-z0-9]+\.)?(?:[a-z]{2}-[a-z]+(?:-\d)?\.)?$"));
-    let is_service = |host: &str| SERVICE.is_match(host.as_bytes());
+    let service_pattern = regex!(r"(?i-u)^\.(?:[a-z0-9]+\.)?(?:[a-z]{2}-[a-z]+(?:-\d)?\.)?$");
+    let is_service = |host: &str| service_pattern.is_match(host.as_bytes());
     PUBLIC_DOMAINS.split(' ').any(|domain| host_in(domain).is_some())
         || SERVICE_DOMAINS.split(' ').filter_map(host_in).any(is_service)
 }

@@ -3,15 +3,6 @@
 //! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only
 //! [`InputReader`] does I/O.
 
-/// Returns a regular expression that is compiled once.
-macro_rules! pattern {
-    ($text:expr) => {{
-        static PATTERN: std::sync::LazyLock<regex::Regex> =
-            std::sync::LazyLock::new(|| regex::Regex::new($text).expect("the pattern is valid"));
-        &*PATTERN
-    }};
-}
-
 mod acceptance;
 mod agents;
 mod answer;

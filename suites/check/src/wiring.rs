@@ -9,6 +9,7 @@ use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
 use fencelab_fenced::cib::{ClusterOptions, DevicePlacement, FenceResource, RenamedOption};
 use jiff::ZonedDateTime;
+use regex::regex;
 
 pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
@@ -185,7 +186,7 @@ fn guess_tool(cib: &Element) -> ClusterTool {
     let is_of_suse = |it: &&Element| it.get("provider") == "suse" || it.get("type").starts_with("external/");
     let is_of_crmsh = has_id("meta_attributes", |id| {
         ["rsc-options", "op-options", "build-resource-defaults"].contains(&id)
-    }) || has_id("op", |id| pattern!(r"-(?:monitor|start|stop)-\d+\w*$").is_match(id))
+    }) || has_id("op", |id| regex!(r"-(?:monitor|start|stop)-\d+\w*$").is_match(id))
         || cib.all("primitive").iter().any(is_of_suse);
     if is_of_crmsh { ClusterTool::Crmsh } else { ClusterTool::Pcs }
 }

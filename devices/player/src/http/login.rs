@@ -1,7 +1,6 @@
 //! Finds the user, the password and other secrets in a recorded request.
 
 use std::ops::Range;
-use std::sync::LazyLock;
 
 use fencelab_devices::Credentials;
 use fencelab_devices::protocol::http::{form_fields, line};
@@ -9,7 +8,7 @@ use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::Request;
-use regex::bytes::Regex;
+use regex::bytes::{Regex, regex};
 
 /// The token that stands for the user. It is valid in any part of a request.
 pub const USER: &str = "zqUserqz";
@@ -19,23 +18,21 @@ pub const PASSWORD: &str = "zqPasswordqz";
 pub const SECRET: &str = "zqSecretqz";
 
 /// The names that stand for a user only beside a password.
-static OTHER_USER: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(r#"(?i-u)\b(?:u|uid|usr|uname|email|client_id|\w+_user(?:name)?)(?:=|"\s*:\s*")([^&"+;\s]+)"#)
-        .ok()
-});
+fn other_user_pattern() -> &'static Regex {
+    regex!(r#"(?i-u)\b(?:u|uid|usr|uname|email|client_id|\w+_user(?:name)?)(?:=|"\s*:\s*")([^&"+;\s]+)"#)
+}
 
 /// The two parameters of a login of XML-RPC, which have no names.
-static UNNAMED_LOGIN: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(
-        r"(?is)<methodName>[^<]*login[^<]*</methodName>(?:\s*<[^>]*>)+([^<\s][^<]*)(?:<[^>]*>\s*)+(\*{8})<",
+fn unnamed_login_pattern() -> &'static Regex {
+    regex!(
+        r"(?is)<methodName>[^<]*login[^<]*</methodName>(?:\s*<[^>]*>)+([^<\s][^<]*)(?:<[^>]*>\s*)+(\*{8})<"
     )
-    .ok()
-});
+}
 
 /// Returns the users, passwords and other secrets in a text, in order and without overlaps, each with the token that stands for it.
 /// Only the first user and the first password are those of a login.
 pub fn credentials(text: &[u8]) -> Vec<(&'static str, Range<usize>)> {
-    let unnamed = UNNAMED_LOGIN.as_ref().and_then(|pattern| pattern.captures(text));
+    let unnamed = unnamed_login_pattern().captures(text);
     if let Some((user, password)) = unnamed.and_then(|groups| groups.get(1).zip(groups.get(2))) {
         return vec![(USER, user.range()), (PASSWORD, password.range())];
     }
@@ -56,7 +53,7 @@ pub fn credentials(text: &[u8]) -> Vec<(&'static str, Range<usize>)> {
 
     if place_of(&found, PASSWORD).is_some()
         && place_of(&found, USER).is_none()
-        && let Some(user) = OTHER_USER.as_ref().and_then(|pattern| pattern.captures(text)?.get(1))
+        && let Some(user) = other_user_pattern().captures(text).and_then(|found| found.get(1))
         && found.iter().all(|(_, other)| other.end <= user.start() || user.end() <= other.start)
     {
         found.push((USER, user.range()));

@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, collections::HashMap, sync::Arc};
 
-use regex::{Regex, RegexBuilder};
+use regex::{Regex, RegexBuilder, regex};
 
 /// The maximum size of a compiled expression, so that a user's expression cannot exhaust the memory of a
 /// node.
@@ -120,11 +120,7 @@ impl OutputEnding {
 
 /// Returns an expression that matches nothing.
 fn never() -> Regex {
-    static NEVER: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
-        #[expect(clippy::unwrap_used, reason = "a constant, which a test compiles")]
-        Regex::new("[^\\s\\S]").unwrap()
-    });
-    NEVER.clone()
+    regex!(r"[^\s\S]").clone()
 }
 
 /// Compiles a pattern in which a dot also matches a line break, as in ClusterLabs' agents.

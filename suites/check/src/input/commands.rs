@@ -1,5 +1,7 @@
 //! Applies a command of a shell: pcs, crm, sbd, or one of Pacemaker's own tools.
 
+use regex::regex;
+
 use super::cib::set_value;
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::words::{self, ShellCommand};
@@ -54,7 +56,7 @@ impl CommandOutcome {
 /// Matches a call such as `2. sudo /usr/sbin/pcs stonith ...`, and captures the name of the tool. The mark of
 /// a list or a keyword of the shell, `sudo`, and the folder are optional.
 fn tool_call() -> &'static regex::Regex {
-    pattern!(
+    regex!(
         r"^(?:(?:\d+[.)]?\s+|[*-] |if |then |do |time )?(?:sudo(?: -\w+)* +)?(?:/[\w/]*/)?)(pcs|crm|sbd|crm_attribute|crm_resource|cibadmin|stonith_admin|crm_mon) +[a-z'\x22\\-]"
     )
 }
@@ -68,7 +70,7 @@ pub(super) fn is_tool_call(text: &str) -> bool {
 pub(super) fn tool_in(text: &str) -> Option<regex::Match<'_>> {
     let tool = tool_call().captures(text)?.get(1)?;
     // A sentence can begin with the name of a tool, too.
-    let prose = pattern!(
+    let prose = regex!(
         r"^ +(?:is|was|has|does|did|can|will|and|or|to|on|in|for|with|says|shows|reports|commands?|shell|version|output|-)(?:[ :,.]|$)"
     );
     let is_sentence = prose.is_match(&text[tool.end()..]) || tool.as_str() == "sbd" && !text.contains(" -d");
@@ -225,7 +227,7 @@ fn cibadmin(draft: &mut InputDraft, source: &str, options: &ToolOptions<'_>) -> 
 
 /// Returns whether a call of cibadmin may remove what its XML lacks. Merging that XML would not show it.
 fn replaces_section(options: &ToolOptions<'_>, text: &str) -> bool {
-    let section = pattern!(r"^\s*<(?:resources|constraints|fencing-topology|crm_config|nodes)\b");
+    let section = regex!(r"^\s*<(?:resources|constraints|fencing-topology|crm_config|nodes)\b");
     !text.contains('<') || options.has("-R", "--replace") && section.is_match(text)
 }
 

@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 
 use fencelab_base::encoding::to_utf8;
+use regex::regex;
 
 use super::InputError;
 use super::draft::InputDraft;
@@ -54,12 +55,12 @@ impl ClusterText {
         let text = to_utf8(start);
         let text = String::from_utf8_lossy(&text);
         let root =
-            pattern!(r"^\s*(?:<\?[^>]*>\s*|<!--(?s:.*?)-->\s*|<![^>]*>\s*)*<(?:cib|configuration)[\s/>]");
+            regex!(r"^\s*(?:<\?[^>]*>\s*|<!--(?s:.*?)-->\s*|<![^>]*>\s*)*<(?:cib|configuration)[\s/>]");
         if root.is_match(&text) {
             return Some(Self::Cib);
         }
 
-        if pattern!(r"^\s*(?:<\?[^>]*>\s*|<!--(?s:.*?)-->\s*)*<cluster\s").is_match(&text) {
+        if regex!(r"^\s*(?:<\?[^>]*>\s*|<!--(?s:.*?)-->\s*)*<cluster\s").is_match(&text) {
             return Some(Self::Configuration);
         }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use fencelab_quorum::conf::ConfSection;
+use regex::regex;
 
 use super::cib::CibDraft;
 
@@ -30,13 +31,13 @@ pub(super) struct QuorumSummary {
 
 /// Returns whether a line begins a section of corosync.conf.
 pub(super) fn begins_section(line: &str) -> bool {
-    pattern!(r"^(?:totem|nodelist|quorum|logging|system|resources|nozzle|service|amf|aisexec|qb|uidgid)\s*\{")
+    regex!(r"^(?:totem|nodelist|quorum|logging|system|resources|nozzle|service|amf|aisexec|qb|uidgid)\s*\{")
         .is_match(line)
 }
 
 /// Returns whether corosync knows a node only by its address, so that Pacemaker gives it another name.
 pub(super) fn is_address(name: &str) -> bool {
-    pattern!(r"(?i)^(?:[\dx*]+\.){3}[\dx*]+$|:|[<*]").is_match(name)
+    regex!(r"(?i)^(?:[\dx*]+\.){3}[\dx*]+$|:|[<*]").is_match(name)
 }
 
 impl CorosyncDraft {
@@ -69,7 +70,7 @@ impl CorosyncDraft {
             if !word.contains('=') {
                 (node, address) = word.split_once(',').unwrap_or((word, ""));
             }
-            if pattern!(r"^[\w.:-]+$").is_match(address) {
+            if regex!(r"^[\w.:-]+$").is_match(address) {
                 self.links.push((node.to_owned(), address.to_owned()));
             }
         }
@@ -135,7 +136,7 @@ impl CorosyncDraft {
     fn number_nodes(&mut self, cib: &CibDraft, remarks: &mut Vec<String>) {
         let listed = self.nodes();
         // knet demands ids, and a tie breaker depends on their true values.
-        let needs_true_ids = pattern!(r"(?m)^\s*(?:transport:\s*knet|auto_tie_breaker:\s*1)");
+        let needs_true_ids = regex!(r"(?m)^\s*(?:transport:\s*knet|auto_tie_breaker:\s*1)");
         let mut texts = self.file.iter().map(|(text, _)| text).chain(self.sections.values());
         if listed.is_empty()
             || listed.iter().any(|(_, id)| id.is_some())
@@ -154,7 +155,7 @@ impl CorosyncDraft {
         let text = self.file.as_mut().map(|(text, _)| text).or(self.sections.get_mut("nodelist"));
         let Some(text) = text else { return };
         let mut ids = ids.into_iter();
-        *text = pattern!(r"(?m)^\s*node\s*\{")
+        *text = regex!(r"(?m)^\s*node\s*\{")
             .replace_all(text, |found: &regex::Captures<'_>| {
                 format!("{}\nnodeid: {}", &found[0], ids.next().unwrap_or_default())
             })
@@ -206,7 +207,7 @@ impl QuorumSummary {
         let is_two_node = nodes == 2 && self.device.is_none() && !has_tie_breaker;
         self.options.entry("two_node".to_owned()).or_insert(u8::from(is_two_node).to_string());
         let mut text = "quorum {\nprovider: corosync_votequorum\n".to_owned();
-        let is_plain = |word: &str| pattern!(r"^[\w. -]+$").is_match(word);
+        let is_plain = |word: &str| regex!(r"^[\w. -]+$").is_match(word);
         for (name, value) in self.options.iter().filter(|(name, value)| is_plain(name) && is_plain(value)) {
             let _ = writeln!(text, "{name}: {value}");
         }

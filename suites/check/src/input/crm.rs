@@ -5,6 +5,8 @@ mod init;
 mod statements;
 
 pub(super) use self::statements::score;
+use regex::regex;
+
 use super::commands::{CommandOutput, is_device};
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::paste::PastedLine;
@@ -18,7 +20,7 @@ use crate::gaps::ConfigPart;
 /// backslash: `primitive bmc stonith:fence_ipmilan`, `property stonith-enabled=true`,
 /// `location away bmc -inf: n2`, or `node 1: n1`.
 pub(super) fn is_clear_statement(text: &str) -> bool {
-    pattern!(
+    regex!(
         r#"^(?:(?:primitive|rsc_template) +\S+ +(?:@|\w+:+\w|\w+ +(?:\\|params |op |meta )|\\$)|(?:property|rsc_defaults|op_defaults) +(?:[\w$.-]+=|[\w.-]+:(?: +\\|$| +[\w.-]+=)|\\$)|(?:rsc|op)_defaults +[\w.-]+ +(?:\\$|[\w.-]+=)|location +\S+ +(?:[{/]|\S+ +(?:\\$|rule |\S+=|[+-]?(?:\d+|(?i:inf|infinity)):))|fencing_topology(?: |$)|xml +<|node +(?:\$id=|\d+: +[\w.-]+$|(?:[\w.-]+: +)?[\w.-]+(?::(?:remote|member|normal|ping)\b| +\\$| +(?:attributes|utilization) ))|(?:order|colocation) +\S+ +(?:[+-]?(?:\d+|(?i:inf|infinity))|Mandatory|Optional|Serialize): |(?:group|clone|ms|master|order|colocation) +\S+ .*(?:\\$| meta +\S+=))"#
     )
     .is_match(text)
@@ -26,7 +28,7 @@ pub(super) fn is_clear_statement(text: &str) -> bool {
 
 /// Returns whether a line begins with a keyword of crmsh, as a sentence may, too.
 pub(super) fn begins_with_keyword(text: &str) -> bool {
-    pattern!(
+    regex!(
         r"^(?:node +(?:[\w.-]+: +)?[\w.-]+(?::\w+)?$|(?:primitive|group|clone|ms|master|bundle|tag|order|colocation|rsc_ticket|alert|role|acl_target|monitor|delete) +[\w.-]+:?(?: +\S+)*$|(?:commit|erase)$|rename +\S+ +\S+$|load +(?:update|replace|push) )"
     )
     .is_match(text)
@@ -34,7 +36,7 @@ pub(super) fn begins_with_keyword(text: &str) -> bool {
 
 /// Returns whether a line that no reader knows has a keyword of crmsh and some of its syntax.
 pub(super) fn resembles_statement(text: &str) -> bool {
-    pattern!(
+    regex!(
         r"^(?:node|primitive|group|clone|ms|master|bundle|location|col?location|order|property|rsc_\w+|op_defaults) .*(?:\w=|\\$)"
     )
     .is_match(text)
@@ -104,7 +106,7 @@ impl CrmListing {
         self.is_after_statement = true;
         draft.tool = Some(ClusterTool::Crmsh);
         self.has_nodes |= text.starts_with("node ");
-        self.has_properties |= pattern!(r#"^property +(?:\$id="?)?cib-bootstrap-options"#).is_match(text);
+        self.has_properties |= regex!(r#"^property +(?:\$id="?)?cib-bootstrap-options"#).is_match(text);
         if let Some(text) = text.strip_prefix("xml ") {
             return xml::read(draft, source, text);
         }

@@ -8,6 +8,7 @@ use std::io::{self, Read};
 
 use fencelab_base::encoding::INVALID_BYTE;
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::cib::{CibDraft, values};
 use super::corosync::CorosyncDraft;
@@ -206,7 +207,7 @@ impl InputDraft {
 
     /// Looks for the version of Pacemaker, as `--version`, a list of packages or a sentence gives it.
     pub(super) fn find_version(&mut self, source: &str, line: &str) {
-        let version = pattern!(
+        let version = regex!(
             r"(?:^|[^\w/-])[Pp]acemaker(?:\.\w+|:amd64|:arm64)?[\s:|-]+(?:[Vv]ersion(?: is)?:? *|v)?([1-9]\.\d{1,2}\.\d{1,2})(?:[^.\d]|\.\D|\.?$)"
         );
         if let Some(found) = version.captures(line) {
@@ -354,7 +355,7 @@ impl InputDraft {
         }
         self.gaps.missing.extend(ConfigPart::ALL.into_iter().filter(|part| !self.shown.contains(part)));
         let placeholder =
-            pattern!(r"(?i)xxx|\*\*|\bx+\.x+\b|\.[x*]+$|^[x*]+$|<.*>|\$[{(a-z]|\{\{|redacted|\.\.\.");
+            regex!(r"(?i)xxx|\*\*|\bx+\.x+\b|\.[x*]+$|^[x*]+$|<.*>|\$[{(a-z]|\{\{|redacted|\.\.\.");
         for device in self.cib.devices() {
             let options = values(device, "instance_attributes");
             let masked =

@@ -1,13 +1,17 @@
 //! Finds commands that may change fencing in a way that the check does not follow: a tool after `ssh` or
 //! `xargs`, a tool in a variable, or an edit of a file.
 
+use std::sync::LazyLock;
+
+use regex::{Regex, regex};
+
 use super::commands;
 use super::draft::InputDraft;
 use super::words::ShellCommand;
 
 /// Matches a call of a tool anywhere in a command. A variable or function is known by the words after it.
-fn call() -> &'static regex::Regex {
-    pattern!(concat!(
+static CALL: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(concat!(
         r#"(?:^|[\s;&|("'`/\\])(?:(?<tool>pcs|crm)["')`]? +["']?(?:[-$<]|(?:stonith|resource|property|"#,
         r"constraint|cluster|node|quorum|qdevice|tag|conf\w*|corosync|sbd|cib|script)\b)|",
         r#"(?<low>sbd|crm_attribute|crm_resource|cibadmin|stonith_admin)"? +["$-]|"#,
@@ -15,12 +19,12 @@ fn call() -> &'static regex::Regex {
         r"resource +(?:delete|remove|disable|stop|update|meta|param|ban)|constraint +location|",
         r"cluster +(?:node|destroy|cib-push)|quorum +(?:update|device)|",
         r"configure +(?:delete|primitive|property|load|erase|location|fencing_topology)))",
-    ))
-}
+    )).expect("the pattern is valid")
+});
 
 /// Matches the other commands that change sbd, corosync, the agents or the CIB.
-fn other_change() -> &'static regex::Regex {
-    pattern!(concat!(
+static OTHER_CHANGE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(concat!(
         r"\bsystemctl +(?:-\S+ +)*(?:disable|mask|stop)\b.* (?:sbd|corosync-qdevice)\b|",
         r"(?:\b(?:sed +(?:\S+ +)*(?:-\w*i|--in-place)|rm |mv |truncate )|\b(?:echo|printf) .*(?:>|\btee ))",
         r".*(?:(?:sysconfig|default)/sbd|corosync\.conf|/cib/\S*)(?:$|[^.\w])|",
@@ -31,26 +35,27 @@ fn other_change() -> &'static regex::Regex {
         r"\| *(?:sudo +)?(?:crm(?: +conf\w*)? *$|xargs .*\b(?:pcs|crm)(?: +\w+)? *$)|",
         r#"^"?\$\{?(?i:cibadmin|crm_attribute|crm_resource|stonith_admin|sbd)\}?"? +-"#,
     ))
-}
+    .expect("the pattern is valid")
+});
 
 /// Returns whether a line reads like a sentence. A command in one is often mere advice.
 pub(super) fn is_sentence(text: &str) -> bool {
-    pattern!(r"^(?:(?:\d+[.)]|[*-]) +)?\**[A-Z][a-z']*[,:*]* +\S+ +\S").is_match(text)
+    regex!(r"^(?:(?:\d+[.)]|[*-]) +)?\**[A-Z][a-z']*[,:*]* +\S+ +\S").is_match(text)
 }
 
 /// Returns whether a line has a command that must be accounted for.
 pub(super) fn has_command(text: &str) -> bool {
-    (call().is_match(text) || other_change().is_match(text)) && !is_sentence(text)
+    (CALL.is_match(text) || OTHER_CHANGE.is_match(text)) && !is_sentence(text)
 }
 
 /// Returns whether a line changes the cluster with a program whose calls are never applied.
 pub(super) fn has_other_change(line: &str) -> bool {
-    other_change().is_match(line)
+    OTHER_CHANGE.is_match(line)
 }
 
 /// Returns whether a command calls a tool, and that call is not known to be harmless.
 pub(super) fn has_changing_call(text: &str) -> bool {
-    call().captures_iter(text).any(|found| {
+    CALL.captures_iter(text).any(|found| {
         let Some(tool) = found.name("tool").or(found.name("low")) else { return true };
         let arguments = text[tool.end()..].trim_start_matches(['"', '\'', ')', '`']);
         let arguments = arguments.split([';', '|', '&', ')', '`', '>']).next().unwrap_or_default();
@@ -69,9 +74,9 @@ pub(super) fn from_program(text: &str) -> Option<&str> {
     if let Some(tool) = commands::tool_in(text) {
         return Some(&text[tool.start()..]);
     }
-    if let Some(program) = call().captures(text).and_then(|found| found.iter().skip(1).flatten().next()) {
+    if let Some(program) = CALL.captures(text).and_then(|found| found.iter().skip(1).flatten().next()) {
         return Some(&text[program.start()..]);
     }
     // The first argument of another program may already be a secret.
-    other_change().find(text)?.as_str().trim_start_matches(['|', ' ']).split(' ').next()
+    OTHER_CHANGE.find(text)?.as_str().trim_start_matches(['|', ' ']).split(' ').next()
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use regex::regex;
+
 use super::sbd;
 
 /// A kind of file that should be the same on all nodes.
@@ -35,14 +37,14 @@ impl NodeFile {
         let without_blanks = |line: &str| String::from_iter(line.split_whitespace());
         let mut settings = match self {
             Self::Corosync => {
-                let is_own = pattern!(r"^(?:#|$|bindnetaddr:)");
+                let is_own = regex!(r"^(?:#|$|bindnetaddr:)");
                 return text.lines().map(without_blanks).filter(|line| !is_own.is_match(line)).collect();
             }
             Self::SbdSettings => {
                 let mut variables = sbd::read_variables(text);
                 // pcs gives each node its own name with `-n`.
                 if let Some(flags) = variables.get_mut("SBD_OPTS") {
-                    *flags = without_blanks(&pattern!(r"(?:^|\s)-n\s*\S+").replace_all(flags, ""));
+                    *flags = without_blanks(&regex!(r"(?:^|\s)-n\s*\S+").replace_all(flags, ""));
                 }
                 variables.retain(|_, value| !value.is_empty());
                 Vec::from_iter(variables.iter().map(|(name, value)| format!("{name}={value}")))

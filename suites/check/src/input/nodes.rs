@@ -1,5 +1,7 @@
 //! Infers the nodes of a fragment that does not list them.
 
+use regex::regex;
+
 use super::cib::{CibDraft, values};
 
 /// More names than this cannot be checked anyway.
@@ -50,7 +52,7 @@ fn is_secret_name(word: &str) -> bool {
 }
 
 fn is_node_name(name: &str) -> bool {
-    pattern!(r"^\w[\w.-]*$").is_match(name)
+    regex!(r"^\w[\w.-]*$").is_match(name)
 }
 
 fn short(name: &str) -> &str {

@@ -16,6 +16,7 @@ use std::io::{Cursor, Read};
 
 use fencelab_base::encoding::{decode_with_unix_lines, to_utf8};
 use fencelab_cib::load;
+use regex::regex;
 
 use super::commands::{self, CommandOutput};
 use super::crm::{self, CrmListing};
@@ -88,7 +89,7 @@ pub(super) fn read_stream(
 
 fn begins_like_cib(bytes: &[u8]) -> bool {
     let start = to_utf8(bytes.get(..4096).unwrap_or(bytes));
-    pattern!(r"^\s*(?:<\?xml|<!|<cib[\s/>]|<configuration[\s/>])").is_match(&String::from_utf8_lossy(&start))
+    regex!(r"^\s*(?:<\?xml|<!|<cib[\s/>]|<configuration[\s/>])").is_match(&String::from_utf8_lossy(&start))
 }
 
 /// Reads a file that is a CIB and nothing else. Returns false if the text must be read as a paste, because
@@ -114,7 +115,7 @@ fn read_document(draft: &mut InputDraft, source: &str, bytes: &[u8]) -> Result<b
 
 /// Notes the files whose text is in the input: the text itself, and those that it prints or edits.
 fn note_shown_files(draft: &mut InputDraft, source: &str, lines: &[PastedLine]) {
-    let shows_file = pattern!(r"\b(?:cat|tee|vim?|nano) +(?:<<-? *\S+ +)?>* *([\w./~-]+)");
+    let shows_file = regex!(r"\b(?:cat|tee|vim?|nano) +(?:<<-? *\S+ +)?>* *([\w./~-]+)");
     draft.shown_files.insert(words::file_name(source).to_owned());
     for found in lines.iter().filter(|line| !line.is_log).filter_map(|line| shows_file.captures(&line.text)) {
         draft.shown_files.insert(words::file_name(&found[1]).to_owned());
@@ -276,7 +277,7 @@ impl<'a> PasteReader<'a> {
             let (count, text) = lines::corosync_section(lines);
             let is_read = self.draft.corosync.add_section(text);
             (count, if is_read { Ok(()) } else { Err(UnreadSubject::Other) })
-        } else if pattern!(r"^<(?:\?xml|[a-z][a-z_-]*(?:\s+[\w-]+=|\s*/?>|$))").is_match(first) {
+        } else if regex!(r"^<(?:\?xml|[a-z][a-z_-]*(?:\s+[\w-]+=|\s*/?>|$))").is_match(first) {
             let (count, text) = lines::xml(lines);
             if !xml::is_of_cluster(&text) {
                 return Some((count, Ok(())));
@@ -287,7 +288,7 @@ impl<'a> PasteReader<'a> {
                 self.draft.leave_out(UnreadSubject::Part(ConfigPart::Devices));
             }
             (count, result)
-        } else if pattern!(r#"^\{\s*(?:"|$)"#).is_match(first) && !lines[0].is_log {
+        } else if regex!(r#"^\{\s*(?:"|$)"#).is_match(first) && !lines[0].is_log {
             let (count, text) = lines::json(lines);
             let Some(result) = json::read(self.draft, &text, &self.output) else {
                 return Some((count, Ok(())));
@@ -337,8 +338,7 @@ impl<'a> PasteReader<'a> {
             && (line.is_log || lines::has_time(body) || !indirect::has_command(body))
         {
             let is_prompt = command.is_some() && !line.is_log;
-            if is_prompt && pattern!(r"pcmk_\w+=|stonith (?:create|update|level)|stonith-\w+=").is_match(body)
-            {
+            if is_prompt && regex!(r"pcmk_\w+=|stonith (?:create|update|level)|stonith-\w+=").is_match(body) {
                 let (count, _) = lines::statement(lines, body, false);
                 return Some((count, Err(UnreadSubject::Other)));
             }
@@ -349,11 +349,11 @@ impl<'a> PasteReader<'a> {
 
     /// Follows the keywords of a shell far enough to know which commands and variables are uncertain.
     fn follow_control_flow(&mut self, text: &str) {
-        if let Some(found) = pattern!(r"\b(?:for|read(?: -r)?) (\w+)(?: in |;|$)").captures(text) {
+        if let Some(found) = regex!(r"\b(?:for|read(?: -r)?) (\w+)(?: in |;|$)").captures(text) {
             self.variables.remove(&found[1]);
         }
 
-        let keyword = pattern!(r"(?:^|; *)(?:(then|else|fi|esac)\b|(case) \S+ in\b)");
+        let keyword = regex!(r"(?:^|; *)(?:(then|else|fi|esac)\b|(case) \S+ in\b)");
         for (_, [word]) in keyword.captures_iter(text).map(|found| found.extract()) {
             if word == "else" || word == "then" && text.starts_with("elif ") {
                 self.branches.last_mut().into_iter().for_each(|is_alternative| *is_alternative = true);
@@ -371,9 +371,9 @@ impl<'a> PasteReader<'a> {
         self.has_planned_calls |= line.command().is_none();
         // After these verbs, the next lines may hold more options.
         let is_open_ended =
-            pattern!(r" (?:create|update|set|enable|setup|primitive|property) +\S").is_match(body);
+            regex!(r" (?:create|update|set|enable|setup|primitive|property) +\S").is_match(body);
         let (count, text) = lines::statement(lines, body, is_open_ended);
-        let here_document = pattern!(r#"\bcrm .*<<-? *['"]?(\w+)"#).captures(&text);
+        let here_document = regex!(r#"\bcrm .*<<-? *['"]?(\w+)"#).captures(&text);
         self.crm_input_end = here_document.map(|found| found[1].to_owned());
 
         let mut is_unread = indirect::has_other_change(&text);
@@ -387,7 +387,7 @@ impl<'a> PasteReader<'a> {
             is_unread |= indirect::has_changing_call(&command.piped_to);
             let Some(outcome) = commands::run(self.draft, self.source, &command) else {
                 let only_prints = command.piped_to.is_empty()
-                    && pattern!(r"^\s*(?:echo|printf|man) [^`(]*$").is_match(&command.text);
+                    && regex!(r"^\s*(?:echo|printf|man) [^`(]*$").is_match(&command.text);
                 is_unread |= !only_prints && indirect::has_changing_call(command.text.trim());
                 continue;
             };
@@ -449,9 +449,8 @@ impl<'a> PasteReader<'a> {
         self.draft.find_version(self.source, text);
         // A cluster property may stand alone, as in `stonith-enabled: false` or in the output of
         // `crm_attribute`.
-        let property = pattern!(
-            r#"^([a-z-]+)(?:=|: )"?([^\s"]+)"?(?: \\)?$|^scope=crm_config +name=(\S+) +value=(\S+)$"#
-        );
+        let property =
+            regex!(r#"^([a-z-]+)(?:=|: )"?([^\s"]+)"?(?: \\)?$|^scope=crm_config +name=(\S+) +value=(\S+)$"#);
         if let Some((_, [name, value])) = property.captures(text).map(|found| found.extract::<2>())
             && xml::is_property(name)
             && value != "(null)"
@@ -461,9 +460,9 @@ impl<'a> PasteReader<'a> {
         }
         // The line counts as unread if it is within a section of pcs that matters, if it looks like the rest
         // of the line before (a pair or a single word), or if it has an option of fencing.
-        let is_like_rest = pattern!(r"^\S*\s*\S+=|^[a-z\d][^\s]*[^\s:.,!?]$").is_match(text);
+        let is_like_rest = regex!(r"^\S*\s*\S+=|^[a-z\d][^\s]*[^\s:.,!?]$").is_match(text);
         let is_shell_or_greeting = line.is_assignment
-            || pattern!(
+            || regex!(
                 r"^(?:(?:export|echo) |(?:then|else|fi|do|done|esac|exit|quit|reboot|thanks|regards)$)"
             )
             .is_match(text);
@@ -471,7 +470,7 @@ impl<'a> PasteReader<'a> {
         let is_prose = indirect::is_sentence(text) && !text.contains(": ") && !text.contains('=');
         let subject = self.pcs.subject_at(line.indent).filter(|_| !is_prose).or(continued);
         let matters =
-            pattern!(r"pcmk_\w+=|(?:stonith|fencing)-[a-z-]+=|class=.?stonith|stonith:[a-z]").is_match(text);
+            regex!(r"pcmk_\w+=|(?:stonith|fencing)-[a-z-]+=|class=.?stonith|stonith:[a-z]").is_match(text);
         if subject.is_none() && !matters && is_in_listing && !is_prose && !is_shell_or_greeting {
             self.draft.note_skipped_placement();
         }
@@ -487,5 +486,5 @@ impl<'a> PasteReader<'a> {
 /// Returns whether a line is a command that prints the state or the configuration. A comment below it may be its output.
 fn asks_for_output(line: &PastedLine) -> bool {
     !line.is_comment
-        && pattern!(r"\b(?:status|config|show|history|crm_mon|stonith_admin)\b").is_match(&line.text)
+        && regex!(r"\b(?:status|config|show|history|crm_mon|stonith_admin)\b").is_match(&line.text)
 }

@@ -3,6 +3,7 @@
 //! What is not understood here does not concern a check, and is only noted as skipped.
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::draft::InputDraft;
 use super::words::pair;
@@ -72,7 +73,7 @@ impl Relation {
     /// Applies a line of `pcs constraint`, such as `start db then start web (kind:Mandatory)`.
     pub(super) fn read_listed(self, draft: &mut InputDraft, text: &str) {
         let text = text.replace("(non-symmetrical)", "symmetrical=false").replace("resource '", "");
-        let text = pattern!(r"\(([\w-]+)[:=] ?([^)]*)\)").replace_all(&text, "$1=$2").replace('\'', "");
+        let text = regex!(r"\(([\w-]+)[:=] ?([^)]*)\)").replace_all(&text, "$1=$2").replace('\'', "");
         let words = Vec::from_iter(text.split_whitespace());
         match words[..] {
             ["Resource", "Sets:"] => return,

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use fencelab_base::encoding::decode_with_unix_lines;
 use fencelab_cib::{COUNTERS, Element, load};
+use regex::regex;
 
 use super::draft::InputDraft;
 use super::node_files::NodeFile;
@@ -42,23 +43,21 @@ impl FileRole {
         let name = path.file_name()?.to_str()?;
         let folder =
             path.parent().and_then(Path::file_name).and_then(|name| name.to_str()).unwrap_or_default();
-        let log = pattern!(
+        let log = regex!(
             r"^(?:messages|syslog|daemon\.log|(?:pacemaker|corosync|sbd|cluster|journal\w*)\.log|(?:ha|cluster)-log|fencing\.txt|journalctl_|pcs_stonith_history|stonith_admin_)"
         );
         Some(match name {
             "cib.xml" => Self::Cib,
             "corosync.conf" => Self::Corosync,
             // The program and its service have this name, too.
-            "sbd" if !pattern!(r"^(?:s?bin|init\.d|rc\.d|logrotate\.d)$").is_match(folder) => {
-                Self::SbdSettings
-            }
+            "sbd" if !regex!(r"^(?:s?bin|init\.d|rc\.d|logrotate\.d)$").is_match(folder) => Self::SbdSettings,
             "sbd.txt" => Self::SbdDump,
-            _ if pattern!(r"^sbd_.*dump").is_match(name) => Self::SbdDump,
+            _ if regex!(r"^sbd_.*dump").is_match(name) => Self::SbdDump,
             "sysinfo.txt" | "installed-rpms" | "installed-debs" | "rpm.txt" => Self::Packages,
             "crm_mon.txt" | "pcs_status" | "pcs_status_--full" | "crm_status" => Self::Status,
             "crm_mon.xml" | "pcs_status_xml" => Self::StatusXml,
             "cib.txt" | "ha.txt" | "pcs_config" | "pcs_config_show" | "crm_configure_show" => Self::Printed,
-            _ if pattern!(r"(?:report|scc_|nts_).*\.(?:tar|tar\.(?:gz|bz2|xz)|tgz|tbz|txz)$")
+            _ if regex!(r"(?:report|scc_|nts_).*\.(?:tar|tar\.(?:gz|bz2|xz)|tgz|tbz|txz)$")
                 .is_match(name) =>
             {
                 Self::Archive

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_base::encoding::has_invalid_byte;
+use regex::regex;
 
 // The timeouts that `sbd create` writes by default, in seconds.
 const DEFAULT_WATCHDOG_TIMEOUT: &str = "5";
@@ -27,12 +28,12 @@ pub(super) fn is_sbd_line(line: &str) -> bool {
 }
 
 fn slot() -> &'static regex::Regex {
-    pattern!(r"^\d{1,3}\s+([\w.-]+)\s+(?:clear(?:\s+[\w.-]+)?|(reset|off|crashdump)(?:\s+[\w.-]+)?)$")
+    regex!(r"^\d{1,3}\s+([\w.-]+)\s+(?:clear(?:\s+[\w.-]+)?|(reset|off|crashdump)(?:\s+[\w.-]+)?)$")
 }
 
 /// grep puts the name of the file or the number of the line before a setting.
 fn setting() -> &'static regex::Regex {
-    pattern!(r"^(?<start>export\s|/\S+:|\d+:)?\s*(?<name>SBD_[A-Z_]+)\s*=(?<value>.*)")
+    regex!(r"^(?<start>export\s|/\S+:|\d+:)?\s*(?<name>SBD_[A-Z_]+)\s*=(?<value>.*)")
 }
 
 /// Returns whether systemd, which reads the settings for sbd, does with a line what its writer expects.
@@ -59,7 +60,7 @@ pub(super) fn read_variables(text: &str) -> BTreeMap<String, String> {
 }
 
 fn is_of_dump(line: &str) -> bool {
-    pattern!(
+    regex!(
         r"^(?:==\s*(?:Dumping header|Header) on disk |(?:Header version|Number of slots|Sector size|Timeout \(\w+\))\s*: *[\d.]+$|UUID {2,}: )"
     )
     .is_match(line)
@@ -159,20 +160,20 @@ pub(super) fn unquoted(text: &str) -> String {
 ///
 /// Unlike in a shell, quotes count only at the start of a value or after other quotes, and blanks within it are kept.
 fn read_value(text: &str) -> (String, bool) {
-    let quoted = pattern!(r#"^(?:'(?<single>[^']*)'|"(?<double>(?:\\.|[^"\\])*)")\s*"#);
+    let quoted = regex!(r#"^(?:'(?<single>[^']*)'|"(?<double>(?:\\.|[^"\\])*)")\s*"#);
     let mut value = String::new();
     let mut rest = text.trim_start();
     while let Some(found) = quoted.captures(rest) {
         match found.name("double") {
-            Some(double) => value += &pattern!(r#"\\(["\\`$])"#).replace_all(double.as_str(), "$1"),
+            Some(double) => value += &regex!(r#"\\(["\\`$])"#).replace_all(double.as_str(), "$1"),
             None => value += &found["single"],
         }
         rest = &rest[found[0].len()..];
     }
 
-    let comment = pattern!(r"(?:^|\s)#").find(rest);
+    let comment = regex!(r"(?:^|\s)#").find(rest);
     let plain = comment.map_or(rest, |comment| &rest[..comment.start()]).trim_end();
     let is_open = plain.starts_with(['"', '\'']) || plain.ends_with('\\');
-    value += &pattern!(r"\\(.)").replace_all(plain.trim_start_matches(['"', '\'']), "$1");
+    value += &regex!(r"\\(.)").replace_all(plain.trim_start_matches(['"', '\'']), "$1");
     (value, comment.is_none() && !is_open)
 }

@@ -6,6 +6,7 @@ use fencelab_base::spelling;
 use fencelab_cib::Element;
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_secrets::names::{NameKind, classify};
+use regex::regex;
 
 /// Removes the unknown options directly after a password, and returns whether the device had any.
 pub(super) fn remove(device: &mut Element) -> bool {
@@ -30,7 +31,7 @@ pub(super) fn remove(device: &mut Element) -> bool {
 /// Returns whether a name is that of an option, with at most one slip.
 fn is_like_option(name: &str, metadata: &AgentMetadata) -> bool {
     let known = metadata.parameters.keys().map(String::as_str);
-    pattern!(r"^(?:pcmk_|(?:stonith-timeout|priority|provides|action|port|plug)$)").is_match(name)
+    regex!(r"^(?:pcmk_|(?:stonith-timeout|priority|provides|action|port|plug)$)").is_match(name)
         || metadata.parameters.contains_key(name)
         || name.len() > 3 && spelling::nearest(name, known, 1).is_some()
 }

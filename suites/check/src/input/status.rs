@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::cib::{CibDraft, child_mut, child_where, nvpair};
 use crate::gaps::UNNAMED_ACTION;
@@ -110,9 +111,8 @@ impl StatusDraft {
     /// Reads a line without its indentation, and returns whether it is of a status.
     pub(super) fn read_line(&mut self, line: &str, is_filtered: bool) -> bool {
         let line = line.trim_start_matches(['*', '•', '+', ' ']);
-        let header = pattern!(
-            r"^Current DC: \S+(?: \(\d+\))?(?: \(version ([^\s)]+)\))?|^Version: (1\.[01]\.\d+\S*)$"
-        );
+        let header =
+            regex!(r"^Current DC: \S+(?: \(\d+\))?(?: \(version ([^\s)]+)\))?|^Version: (1\.[01]\.\d+\S*)$");
         if let Some(found) = header.captures(line) {
             let version = found.get(1).or(found.get(2)).map(|group| group.as_str().to_owned());
             // The failures of an earlier status may have been cured since.
@@ -123,12 +123,11 @@ impl StatusDraft {
             self.has_header = !is_filtered;
         } else if let Some(name) = line.strip_prefix("Cluster name: ") {
             self.name = Some(name.to_owned());
-        } else if let Some(found) = pattern!(r"^(\d+) [Nn]odes? (?:configured|and \d+ res)").captures(line) {
+        } else if let Some(found) = regex!(r"^(\d+) [Nn]odes? (?:configured|and \d+ res)").captures(line) {
             self.node_count = found[1].parse().ok();
         } else if line.eq_ignore_ascii_case("Full list of resources:") {
             self.lists_all_resources = !is_filtered;
-        } else if let Some(found) = pattern!(r"^([\w.-]+)(?::\d+)?\s+\(stonith::?([\w/.-]+)\)").captures(line)
-        {
+        } else if let Some(found) = regex!(r"^([\w.-]+)(?::\d+)?\s+\(stonith::?([\w/.-]+)\)").captures(line) {
             self.devices.insert(found[1].to_owned(), found[2].to_owned());
             self.read_device_state(&found[1], &line[found[0].len()..]);
         } else {
@@ -140,7 +139,7 @@ impl StatusDraft {
     /// Records the failure of a device that is marked `FAILED`, because the failed actions may be cut off.
     fn read_device_state(&mut self, id: &str, state: &str) {
         *self.is_stopped.entry(id.to_owned()).or_insert(true) &= state.contains("Stopped");
-        let Some(found) = pattern!(r"\bFAILED\b[\s\[]*([\w.-]+)?").captures(state) else { return };
+        let Some(found) = regex!(r"\bFAILED\b[\s\[]*([\w.-]+)?").captures(state) else { return };
         let node = found.get(1).map_or("a node", |node| node.as_str());
         let record = Element::new("lrm_rsc_op").with("operation", UNNAMED_ACTION).with("rc-code", 1);
         self.failures.push(FailedAction { resource: id.to_owned(), node: node.to_owned(), record });
@@ -148,12 +147,12 @@ impl StatusDraft {
 
     /// Reads a list such as `Online: [ n1 n2 ]`, or a single node such as `Node n2 (2): UNCLEAN (offline)`.
     fn read_nodes(&mut self, line: &str) -> bool {
-        let list = pattern!(r"^(Remote|Guest)?(Online|OFFLINE|Offline|Standby|Maintenance): \[(.*?)\]?$");
-        let single = pattern!(
+        let list = regex!(r"^(Remote|Guest)?(Online|OFFLINE|Offline|Standby|Maintenance): \[(.*?)\]?$");
+        let single = regex!(
             r"^(Remote|Guest)?Node:? ([\w.@-]+)(?: \(([\w-]+)\))?: ((?i:online|offline|unclean|standby|pending|maintenance).*)"
         );
         if let Some(found) = list.captures(line) {
-            for node in pattern!(r"([\w.-]+)(?:[@:]\S*)?(?: \((\d+)\))?").captures_iter(&found[3]) {
+            for node in regex!(r"([\w.-]+)(?:[@:]\S*)?(?: \((\d+)\))?").captures_iter(&found[3]) {
                 self.add_node(found.get(1), &node[1], node.get(2), &found[2]);
             }
         } else if let Some(found) = single.captures(line) {
@@ -189,8 +188,8 @@ impl StatusDraft {
     /// Reads a line of the migration summary: `Node n1:`, or `bmc: migration-threshold=3 fail-count=1` below
     /// it.
     fn read_fail_count(&mut self, line: &str) -> bool {
-        let count = pattern!(r"^([\w.-]+): migration-threshold=\S+ fail-count=(\w+)");
-        let node = pattern!(r"^Node:? ([\w.-]+)(?: \(\d+\))?:$").captures(line);
+        let count = regex!(r"^([\w.-]+): migration-threshold=\S+ fail-count=(\w+)");
+        let node = regex!(r"^Node:? ([\w.-]+)(?: \(\d+\))?:$").captures(line);
         if let Some(found) = node.filter(|found| !["Attributes", "Utilization", "List"].contains(&&found[1]))
         {
             self.summary_node = Some(found[1].to_owned());
@@ -215,10 +214,10 @@ impl StatusDraft {
     /// bmc 1m-interval monitor on n1 returned 'error' (REASON) at ...
     /// ```
     fn read_failure(&mut self, line: &str) -> bool {
-        let numbered = pattern!(
+        let numbered = regex!(
             r"^(?<id>[\w.-]+?)(?::\d+)?_(?<action>start|stop|monitor|promote|demote|migrate_to|migrate_from|notify|reload(?:-agent)?)_(?<interval>\d+) (?:on |\(node=)(?<node>[\w.-]+)(?<rest>.*)"
         );
-        let worded = pattern!(
+        let worded = regex!(
             r"^(?<id>[\w.-]+) (?:(?<every>\w+)-interval )?(?<action>start|stop|monitor|probe|promote|demote|migrate_to|migrate_from|notify|reload(?:-agent)?) on (?<node>[\w.-]+) (?<rest>(?:returned '|could not be executed).*)"
         );
         let Some(found) = numbered.captures(line).or_else(|| worded.captures(line)) else { return false };
@@ -227,11 +226,11 @@ impl StatusDraft {
         let field = |pattern: &regex::Regex| pattern.captures(rest).map(|found| found[1].to_owned());
         // Depending on its version, the status has the exit code as a number or in words.
         let named_code = EXIT_CODES.iter().find(|(words, _)| lower.contains(&format!("'{words}")));
-        let code = field(pattern!(r"(?:' \(|rc=)(-?\d+)")).or(named_code.map(|(_, code)| code.to_string()));
-        let ending = field(pattern!(r"(?:status='?|could not be executed \()([\w ]+)")).unwrap_or_default();
+        let code = field(regex!(r"(?:' \(|rc=)(-?\d+)")).or(named_code.map(|(_, code)| code.to_string()));
+        let ending = field(regex!(r"(?:status='?|could not be executed \()([\w ]+)")).unwrap_or_default();
         let ending = ENDINGS.iter().find(|(words, _)| ending.to_lowercase().starts_with(words));
-        let reason = field(pattern!(r"exitreason='(.*?)'(?:,|$)")).or_else(|| {
-            field(pattern!(r"^(?:returned '[^']*' \(|could not be executed \([\w ]+: )(.*)\) at "))
+        let reason = field(regex!(r"exitreason='(.*?)'(?:,|$)")).or_else(|| {
+            field(regex!(r"^(?:returned '[^']*' \(|could not be executed \([\w ]+: )(.*)\) at "))
         });
 
         let every = found.name("every").and_then(|group| group.as_str().parse::<jiff::SignedDuration>().ok());
@@ -243,7 +242,7 @@ impl StatusDraft {
             .with("operation_key", format!("{}_{action}_{interval}", &found["id"]))
             .with("operation", action)
             .with("on_node", &found["node"])
-            .with("call-id", field(pattern!(r"call=(\d+)")).as_deref().unwrap_or("1"))
+            .with("call-id", field(regex!(r"call=(\d+)")).as_deref().unwrap_or("1"))
             .with("rc-code", code.as_deref().unwrap_or("1"))
             .with("op-status", ending.map_or(0, |(_, number)| *number))
             .with("interval", interval)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_base::shell::split_words;
+use regex::regex;
 
 /// Splits a line as a shell does. Returns `None` if a quote is not closed.
 pub(super) fn split(line: &str) -> Option<Vec<String>> {
@@ -12,13 +13,13 @@ pub(super) fn split(line: &str) -> Option<Vec<String>> {
 
 /// Splits a word at its `=`, if it begins with the name of an option.
 pub(super) fn pair(word: &str) -> Option<(&str, &str)> {
-    word.split_once('=').filter(|(name, _)| pattern!(r"^[A-Za-z_#$][\w.#-]*$").is_match(name))
+    word.split_once('=').filter(|(name, _)| regex!(r"^[A-Za-z_#$][\w.#-]*$").is_match(name))
 }
 
 /// Splits pairs as pcs prints them: a value has quotes only if it has a blank or a `=`. Words that are no pairs
 /// have no value. Returns `None` if a quote is not closed.
 pub(super) fn printed_pairs(line: &str) -> Option<Vec<(String, Option<String>)>> {
-    let word = pattern!(
+    let word = regex!(
         r#"^(?:(?<name>[A-Za-z_#][\w.#-]*)=(?:"(?<double>(?:\\"|.)*?)"|'(?<single>[^']*)'|(?<plain>\S*))|\S+)(?:\s+|$)"#
     );
     let mut pairs = Vec::new();
@@ -55,7 +56,7 @@ pub(super) struct ShellCommand {
 
 /// Splits a line at `;`, `&&` and `||`, and drops its comment and redirections.
 pub(super) fn shell_commands(line: &str, variables: &BTreeMap<String, String>) -> Vec<ShellCommand> {
-    let token = pattern!(
+    let token = regex!(
         r#"^(?s:(?<literal>\\.|'[^']*'|<\w[^<>=]*>)|(?<quoted>"(?:\\.|[^"\\])*")|(?<end>;|&&|\s&(?:\s|$)|\|\|)|(?<pipe>\|\s*(?<filter>\w*))|(?<dropped>\s#.*|\s[12&]?>>?\s*\S+)|(?<plain>\$\{\w+\}|\$?\w+|.))"#
     );
     let mut commands = Vec::new();
@@ -66,7 +67,7 @@ pub(super) fn shell_commands(line: &str, variables: &BTreeMap<String, String>) -
         let text = &found[0];
         rest = &rest[text.len()..];
         if found.name("end").is_some() {
-            command.is_cut = pattern!(r"^[\w.-]+:").is_match(rest);
+            command.is_cut = regex!(r"^[\w.-]+:").is_match(rest);
             commands.push(std::mem::take(&mut command));
             is_piped = false;
         } else if let Some(filter) = found.name("filter") {
@@ -96,7 +97,7 @@ fn expand(text: &str, variables: &BTreeMap<String, String>) -> String {
         let name = found.get(1).or(found.get(2)).map_or("", |name| name.as_str());
         variables.get(name).map_or(&found[0], String::as_str).to_owned()
     };
-    pattern!(r"\\.|\$\{(\w+)\}|\$(\w+)").replace_all(text, value).into_owned()
+    regex!(r"\\.|\$\{(\w+)\}|\$(\w+)").replace_all(text, value).into_owned()
 }
 
 /// Returns whether a shell or a template would replace a word by others.

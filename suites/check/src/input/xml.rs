@@ -1,6 +1,7 @@
 //! Reads a CIB, and the pieces of one that people paste.
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::{InputError, status_xml};
@@ -27,7 +28,7 @@ fn as_whole_cib(root: Element) -> Result<Element, Element> {
 
 /// Returns whether a name is that of a cluster property which the check uses.
 pub(super) fn is_property(name: &str) -> bool {
-    pattern!(
+    regex!(
         r"^(?:(?:stonith|fencing)-[a-z-]+|(?:startup|concurrent)-fencing|have-watchdog|no-quorum-policy|priority-fencing-delay|fence-reaction|symmetric-cluster|dc-version|cluster-name)$"
     )
     .is_match(name)
@@ -35,19 +36,20 @@ pub(super) fn is_property(name: &str) -> bool {
 
 /// Returns whether XML is a piece of a CIB or a status, and not a document of another program.
 pub(super) fn is_of_cluster(text: &str) -> bool {
-    pattern!(concat!(
-        r"<(?:pacemaker-result|crm_mon|fence_event)\b|\s(?:uname|epoch)=|",
-        r"<(?:primitive|template|nvpair|rsc_\w+|fencing-level|obj_ref|cluster_property_set|bundle)\s",
-    ))
+    regex!(
+        r"(?x)
+        <(?:pacemaker-result|crm_mon|fence_event)\b|\s(?:uname|epoch)=|
+        <(?:primitive|template|nvpair|rsc_\w+|fencing-level|obj_ref|cluster_property_set|bundle)\s"
+    )
     .is_match(text)
 }
 
 /// Reads pasted elements.
 pub(super) fn read(draft: &mut InputDraft, source: &str, text: &str) -> Understood {
     let parse = |text: &str| Element::parse(&format!("<paste>{text}</paste>")).ok();
-    let text = pattern!(r"<\?xml[^>]*>").replace_all(text, "");
+    let text = regex!(r"<\?xml[^>]*>").replace_all(text, "");
     let Some(root) = parse(&text).or_else(|| parse(&balanced(&text))) else {
-        let matters = pattern!(r"stonith|fenc|pcmk_|rsc_location|uname=|quorum").is_match(&text);
+        let matters = regex!(r"stonith|fenc|pcmk_|rsc_location|uname=|quorum").is_match(&text);
         draft.note_skipped_placement();
         return if matters { Err(UnreadSubject::Part(ConfigPart::Devices)) } else { Ok(()) };
     };
@@ -67,11 +69,11 @@ pub(super) fn read(draft: &mut InputDraft, source: &str, text: &str) -> Understo
 
 /// Closes the elements that were cut off, and drops end tags whose start was. The cut elements are marked.
 fn balanced(text: &str) -> String {
-    let tag = pattern!(r#"<(/?)([\w.:-]+)((?:\s+[\w.:-]+\s*=\s*(?:"[^"]*"|'[^']*'))*)\s*(/?)>"#);
+    let tag = regex!(r#"<(/?)([\w.:-]+)((?:\s+[\w.:-]+\s*=\s*(?:"[^"]*"|'[^']*'))*)\s*(/?)>"#);
     let mut repaired = String::new();
     let mut open = Vec::<String>::new();
     let close = |name: String| format!("<{CUT}/></{name}>");
-    let text = pattern!(r"(?s)<!--.*?-->").replace_all(text, "");
+    let text = regex!(r"(?s)<!--.*?-->").replace_all(text, "");
     let mut end = 0;
     for found in tag.captures_iter(&text) {
         let name = &found[2];

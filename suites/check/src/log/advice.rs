@@ -2,6 +2,7 @@
 
 use fencelab_fenced::PacemakerRelease;
 use fencelab_fenced::cib::RenamedOption;
+use regex::regex;
 
 use super::cause::CauseKind;
 use super::known_setup::{KnownSetup, SbdMode};
@@ -32,13 +33,13 @@ pub(super) fn for_case(proof: &Proof<'_>, setup: &KnownSetup) -> Option<String> 
         CauseKind::WatchdogRefused if proof.detail.contains("fence device") => {
             "A watchdog fence device must have the id watchdog and use fence_watchdog, and the cluster needs stonith-watchdog-timeout. Set that option only if sbd runs on each node that the device fences."
         }
-        CauseKind::BadOption if pattern!("cipher type|SSH protocol").is_match(proof.detail) => {
+        CauseKind::BadOption if regex!("cipher type|SSH protocol").is_match(proof.detail) => {
             "ssh on the node does not support the settings in ssh_options, which may be the agent's default. Set ssh_options to what both sides support."
         }
         CauseKind::NotPermitted if proof.detail.contains(" role") => {
             "The account's privilege level is lower than privlvl, which defaults to administrator. For an operator's account, set privlvl=operator."
         }
-        CauseKind::LoginRefused if pattern!("Signature (?:expired|not yet)").is_match(proof.detail) => {
+        CauseKind::LoginRefused if regex!("Signature (?:expired|not yet)").is_match(proof.detail) => {
             "Check the clock of the node."
         }
         CauseKind::LoginRefused if proof.detail.contains("AADSTS90002") => "Check the option tenantId.",

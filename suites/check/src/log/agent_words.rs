@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use regex::bytes::Regex;
+use regex::bytes::{Regex, regex};
 
 use super::cause::CauseKind;
 use super::header::compile;
@@ -110,13 +110,16 @@ const SYMPTOMS: &[(CauseKind, &str)] = &[
     (CauseKind::AgentCrashed, r"^[\w.]*(?:\wError|Exception|\.error): "),
 ];
 
-static ANY_ERROR: LazyLock<Regex> = LazyLock::new(|| compile(r"ERROR|CRIT|\b[Ff]ailed|\b[Ee]rror:"));
+fn any_error_pattern() -> &'static Regex {
+    regex!(r"(?-u)ERROR|CRIT|\b[Ff]ailed|\b[Ee]rror:")
+}
+
 /// Lines of source in a traceback, and commands and requests that a verbose agent shows. The latter can hold passwords.
-static NOISE: LazyLock<Regex> = LazyLock::new(|| {
-    compile(
-        r#"^(?:File "|raise |fail\w*\(|logging\.|except )|Executing: |Running command|Sent: |Please use '-h'|^[<>] "#,
+fn noise_pattern() -> &'static Regex {
+    regex!(
+        r#"(?-u)^(?:File "|raise |fail\w*\(|logging\.|except )|Executing: |Running command|Sent: |Please use '-h'|^[<>] "#
     )
-});
+}
 
 /// A cause with its rank. The lowest rank is the most precise.
 pub(super) type RankedCause = (usize, CauseKind);
@@ -147,30 +150,28 @@ pub(super) fn is_known(text: &str) -> bool {
 
 /// Returns whether a line of an agent is worth keeping.
 pub(super) fn matters(text: &str) -> bool {
-    !NOISE.is_match(text.as_bytes()) && (ANY_ERROR.is_match(text.as_bytes()) || is_known(text))
+    !noise_pattern().is_match(text.as_bytes())
+        && (any_error_pattern().is_match(text.as_bytes()) || is_known(text))
 }
 
 /// Removes the arguments of a command, or the value of a header, that an agent quotes. Any word of them can be a password.
 pub(super) fn without_arguments(text: &str) -> String {
-    static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
-        compile(
-            r"\b(?:ipmitool|snmp(?:get|set|walk)|sshpass|curl|(?:Unable to run|run command) \S+) -|(?i:Authorization|Cookie): \S|unknown option '[^'=]*=",
-        )
-    });
-    let start = COMMAND.find(text.as_bytes()).and_then(|command| text.get(..command.end() - 1));
+    let command_pattern = regex!(
+        r"(?-u)\b(?:ipmitool|snmp(?:get|set|walk)|sshpass|curl|(?:Unable to run|run command) \S+) -|(?i:Authorization|Cookie): \S|unknown option '[^'=]*="
+    );
+    let start = command_pattern.find(text.as_bytes()).and_then(|command| text.get(..command.end() - 1));
     start.map_or_else(|| text.to_owned(), |start| format!("{start}…"))
 }
 
 /// Returns the words of an agent without the time and the level that its library puts before them.
 pub(super) fn without_prefix(text: &str) -> &str {
-    static PREFIX: LazyLock<Regex> =
-        LazyLock::new(|| compile(r"^(?:[\d-]+ [\d:,]+ )?(?:(?:ERROR|WARNING|DEBUG|INFO):(?:root:)? ?)?"));
-    PREFIX.find(text.as_bytes()).and_then(|prefix| text.get(prefix.end()..)).unwrap_or(text)
+    let prefix_pattern = regex!(r"(?-u)^(?:[\d-]+ [\d:,]+ )?(?:(?:ERROR|WARNING|DEBUG|INFO):(?:root:)? ?)?");
+    prefix_pattern.find(text.as_bytes()).and_then(|prefix| text.get(prefix.end()..)).unwrap_or(text)
 }
 
 /// Returns whether a line is only a part of a traceback, or shows a command or a request.
 pub(super) fn is_noise(text: &str) -> bool {
-    NOISE.is_match(text.as_bytes())
+    noise_pattern().is_match(text.as_bytes())
 }
 
 /// Returns the causes that the lines of a failed run can have, and the line that says most.

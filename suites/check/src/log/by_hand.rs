@@ -1,5 +1,7 @@
 //! Follows an agent that someone runs in a terminal, where no line of its output bears its name.
 
+use regex::regex;
+
 use super::messages::{Fact, Message};
 use super::{agent_words, header};
 
@@ -14,7 +16,7 @@ impl ManualRun {
     pub(super) fn follow(&mut self, line: &str) {
         let text = line.trim_start_matches([' ', '\t', '>']);
         if let Some(agent) = started_agent(text) {
-            let only_describes = pattern!(r" (?:-h|--help)$").is_match(text);
+            let only_describes = regex!(r" (?:-h|--help)$").is_match(text);
             self.agent = (!only_describes).then(|| agent.to_owned());
         } else if self.agent.is_some() && ends_output(text) {
             self.agent = None;
@@ -35,7 +37,7 @@ impl ManualRun {
             }
             Some(_) => None,
             None => {
-                let is_error = pattern!(r"^(?:ERROR|Error|Failed|Unable|Cannot|Could not)\b").is_match(text);
+                let is_error = regex!(r"^(?:ERROR|Error|Failed|Unable|Cannot|Could not)\b").is_match(text);
                 Message::of_agent(agent, text).filter(|_| is_error || agent_words::is_known(text))
             }
         }
@@ -48,7 +50,7 @@ fn started_agent(text: &str) -> Option<&str> {
         return None;
     }
 
-    let start = pattern!(
+    let start = regex!(
         r#"(?:^`?|^.{0,60}[#$] *|\| *)(?:(?:sudo|time|python\S*) +)*(?:[\w./-]*/)?(?:(fence_\w+|ipmitool)(?:\.py)? +--?[a-zA-Z]|stonith .*-t +(external/[\w-]+))|^File "(?:[^"]*/)?(fence_\w+)(?:\.py)?", line"#
     );
     let (_, [agent]) = start.captures(text)?.extract();
@@ -58,13 +60,13 @@ fn started_agent(text: &str) -> Option<&str> {
 /// Returns whether a line is a success, the next command, a log, or the words of the person who writes.
 fn ends_output(text: &str) -> bool {
     if text.starts_with('#') {
-        return pattern!(r"^# *(?:pcs|crm\w*|ssh|ping|curl|telnet|systemctl|yum|dnf|pip3?) ").is_match(text);
+        return regex!(r"^# *(?:pcs|crm\w*|ssh|ping|curl|telnet|systemctl|yum|dnf|pip3?) ").is_match(text);
     }
 
     let is_next =
-        pattern!(r"^(?:```|~~~|Success: |Status: |\$ |\[\S+@.*\][#$]|\S+[@:]\S+ ?[#$]|(?:pcs|crm|echo) )")
+        regex!(r"^(?:```|~~~|Success: |Status: |\$ |\[\S+@.*\][#$]|\S+[@:]\S+ ?[#$]|(?:pcs|crm|echo) )")
             .is_match(text);
     let is_prose =
-        pattern!(r"^(?:If|When|Note|In case|To|This|Use|For|Now|Next|Then)\b|\b[Yy]ou (?:may|might|will|should|get|see)\b").is_match(text);
+        regex!(r"^(?:If|When|Note|In case|To|This|Use|For|Now|Next|Then)\b|\b[Yy]ou (?:may|might|will|should|get|see)\b").is_match(text);
     is_next || is_prose || header::host(text).is_some_and(|host| host.contains(char::is_lowercase))
 }

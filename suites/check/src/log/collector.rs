@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use regex::regex;
+
 use super::by_hand::ManualRun;
 use super::error_lines::{self, DaemonError};
 use super::header::{self, Timestamp};
@@ -157,7 +159,7 @@ impl LogCollector {
         }
         // Without a time, only a process id shows that the line is from a log.
         let is_foreign =
-            !is_error && pattern!(r"^[\w./-]+\[\d+\]: ").is_match(text) && self.keep_if_foreign(text);
+            !is_error && regex!(r"^[\w./-]+\[\d+\]: ").is_match(text) && self.keep_if_foreign(text);
         self.keep_if_mentioned(text) || is_error || is_foreign
     }
 
@@ -207,7 +209,7 @@ impl LogCollector {
     /// A guide shows the tools' complaint that there is no device, and then creates one.
     fn forget_lack_of_devices(&mut self, line: &str) {
         if let Some(complaints) = self.entries.get_mut(&Fact::NoDeviceDefined)
-            && pattern!(r"pcs .*stonith create |primitive \S+ stonith:").is_match(line)
+            && regex!(r"pcs .*stonith create |primitive \S+ stonith:").is_match(line)
         {
             complaints.retain(|old| old.source != self.source || old.timestamp.is_some());
         }
@@ -248,7 +250,7 @@ impl LogCollector {
     /// sbd warns while Pacemaker starts or a peer joins. That is over if the same process finds it healthy.
     fn forget_warnings_of_recovered_watcher(&mut self, line: &str) {
         let Some(warnings) = self.entries.get_mut(&Fact::WatchdogWarning) else { return };
-        let recovery = pattern!(r"(sbd\[\d+\]).*Servant (pcmk|cluster) is healthy");
+        let recovery = regex!(r"(sbd\[\d+\]).*Servant (pcmk|cluster) is healthy");
         let Some((_, [process, watcher])) = recovery.captures(line).map(|found| found.extract()) else {
             return;
         };
@@ -262,7 +264,7 @@ impl LogCollector {
 
     /// Returns whether a line has a known message. Such a line is kept, unless it is mere noise of an agent.
     fn keep_if_known(&mut self, line: &str) -> bool {
-        self.unknown.has_daemon_lines |= pattern!(r"pacemaker|stonith-ng|crmd|corosync").is_match(line);
+        self.unknown.has_daemon_lines |= regex!(r"pacemaker|stonith-ng|crmd|corosync").is_match(line);
         let manual = self.manual_run.error_in(line);
         let is_manual = manual.is_some();
         let Some(message) = manual.or_else(|| Message::find(line)) else { return false };
@@ -276,7 +278,7 @@ impl LogCollector {
             let is_output = is_manual
                 || header::is_log_line(line)
                 || line.contains("stderr")
-                || pattern!(r"(?i)error").is_match(line);
+                || regex!(r"(?i)error").is_match(line);
             if is_output {
                 self.unknown.add_of_agent(&self.source, line, message);
             }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use regex::regex;
+
 use super::cause::CauseKind;
 use super::episode::Episode;
 use super::failure::{Diagnosis, RUN_SECONDS_MAX, is_ended_by_pacemaker};
@@ -96,7 +98,7 @@ fn complaints(history: &LogHistory, has_cause: bool) -> Vec<DeviceTrouble<'_>> {
 /// Returns the fence device that a line names. Pacemaker gives these reasons for no other kind of resource.
 fn device_named_by(event: &LogEvent) -> &str {
     let is_of_device = event.fact == Fact::ResourceFailed
-        && pattern!(r"(?:[('] ?|: )Fence agent ").is_match(&event.entry.line);
+        && regex!(r"(?:[('] ?|: )Fence agent ").is_match(&event.entry.line);
     if is_of_device { &event.resource } else { &event.device }
 }
 

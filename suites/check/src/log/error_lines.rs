@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use regex::bytes::Regex;
+use regex::bytes::{Regex, regex};
 
 use super::header::{after_host, compile};
 
@@ -111,14 +111,13 @@ pub(super) fn daemon_error(line: &str) -> Option<DaemonError> {
 }
 
 fn is_error(line: &str) -> bool {
-    static LEVEL: LazyLock<Regex> = LazyLock::new(|| {
-        compile(r"(?i)\b(?:emerg|alert|crit|error|err|warning|warn|notice|info|debug|trace)(?::| +\[)")
-    });
+    let level_pattern =
+        regex!(r"(?i-u)\b(?:emerg|alert|crit|error|err|warning|warn|notice|info|debug|trace)(?::| +\[)");
     if has!(line, r"\bsystemd(?:\[1\])?: ") {
         return is_failed_service(line);
     }
 
-    let level = LEVEL.find(line.as_bytes());
+    let level = level_pattern.find(line.as_bytes());
     let (head, message) = line.split_at(level.map_or(line.len(), |level| level.start()));
     let is_grave = has!(message, r"(?i)^(?:emerg|alert|crit|err)");
     let is_warning = has!(message, r"(?i)^warn");

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::cause::CauseKind;
 use super::fencing::LoggedFencing;
@@ -23,12 +24,12 @@ pub(super) struct MentionedError {
 impl MentionedError {
     /// `names_agent` says that the text is about an agent, so that the errors of any program count.
     pub(super) fn find(source: &Arc<str>, line: &str, names_agent: bool) -> Option<Self> {
-        let error = pattern!(
+        let error = regex!(
             r"\b(?:Failed: |ERROR:|\w+(?:Error|Exception): |pycurl\.error: |AADSTS\d|RAKP \d|HttpError \d|An error occurred \(|Parse error: |no matching [a-z ]+ found\. Their|Set Chassis Power Control|Timed out waiting for response|Error: .*(?:stonith:|fence_)|Unable to (?:connect/login|obtain correct|establish (?:IPMI|LAN))|Timed out waiting to power)[^`]*"
         );
         let found =
             error.find(line).or_else(|| if names_agent { error_of_any_program(line) } else { None })?;
-        let is_code = pattern!(r#"\b(?:echo|printf|grep) |=['"]$"#).is_match(&line[..found.start()]);
+        let is_code = regex!(r#"\b(?:echo|printf|grep) |=['"]$"#).is_match(&line[..found.start()]);
         if is_code {
             return None;
         }
@@ -73,8 +74,8 @@ impl MentionedError {
 }
 
 fn error_of_any_program(line: &str) -> Option<regex::Match<'_>> {
-    let mut quotations = pattern!(r"`([^`]+)`").captures_iter(line).filter_map(|found| found.get(1));
+    let mut quotations = regex!(r"`([^`]+)`").captures_iter(line).filter_map(|found| found.get(1));
     quotations
         .find(|quotation| agent_words::not_emulated(quotation.as_str()).is_some())
-        .or_else(|| pattern!(r"\b(?:[Ee]rror|Exception|failed): [^`]*").find(line))
+        .or_else(|| regex!(r"\b(?:[Ee]rror|Exception|failed): [^`]*").find(line))
 }

@@ -341,10 +341,9 @@ const MESSAGES: &[(Fact, &str)] = &[
 
 /// Expands the placeholders of a row. The groups get numbers, because a name may occur in two alternatives.
 fn expand(row: &str) -> String {
-    static PLACEHOLDER: LazyLock<regex::Regex> =
-        LazyLock::new(|| regex::Regex::new(r"\{([a-z]+)(…)?\}").expect("a valid pattern"));
+    let placeholder_pattern = regex::regex!(r"\{([a-z]+)(…)?\}");
     let mut count = 0;
-    let expanded = PLACEHOLDER.replace_all(row, |found: &regex::Captures<'_>| {
+    let expanded = placeholder_pattern.replace_all(row, |found: &regex::Captures<'_>| {
         count += 1;
         let (name, pattern) = match &found[1] {
             name if found.get(2).is_some() => (name, ".*"),

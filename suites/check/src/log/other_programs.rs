@@ -3,6 +3,8 @@
 //! These programs fence by themselves, or wait for Pacemaker to do so. If that fails, their file systems stay blocked, even
 //! though Pacemaker's own lines show a success.
 
+use regex::regex;
+
 use super::error_lines::has_error_words;
 use super::header::{after_host, is_cluster_line};
 
@@ -18,22 +20,21 @@ pub(super) enum ForeignReport {
 /// Returns the program that has written a line about fencing, and what the line says.
 pub(super) fn read(line: &str) -> Option<(&str, ForeignReport)> {
     // Most lines of a large log end here.
-    if !pattern!(r"(?i-u)fenc|stonith").is_match(line) || is_cluster_line(line) {
+    if !regex!(r"(?i-u)fenc|stonith").is_match(line) || is_cluster_line(line) {
         return None;
     }
     // DLM's own log and its dump name no program.
-    if let Some(found) = pattern!(r"(?:^|\s)\d+ (fence (?:request|wait|result|status) \d+ .*)").captures(line)
-    {
+    if let Some(found) = regex!(r"(?:^|\s)\d+ (fence (?:request|wait|result|status) \d+ .*)").captures(line) {
         return Some(("dlm_controld", classify(&found[1])?));
     }
 
     let text = after_host(line);
     let found =
-        pattern!(r"(?:^|\s)([A-Za-z/][\w./()-]*) *(?:\[\d+\])?: |^[\s>]*\[ *\d+\.\d+\] ").captures(text)?;
+        regex!(r"(?:^|\s)([A-Za-z/][\w./()-]*) *(?:\[\d+\])?: |^[\s>]*\[ *\d+\.\d+\] ").captures(text)?;
     let program = found.get(1).map_or("kernel", |name| name.as_str());
     let message = &text[found.get(0)?.end()..];
 
-    let topic = pattern!(r"(?i)(?:^|[^a-z])(?:(?:un)?fenc(?:e|ed|ing)|stonith)(?:[^a-z]|$)");
+    let topic = regex!(r"(?i)(?:^|[^a-z])(?:(?:un)?fenc(?:e|ed|ing)|stonith)(?:[^a-z]|$)");
     if !topic.is_match(&text[found.get(0)?.start()..]) || is_about_something_else(program, message) {
         return None;
     }
@@ -42,38 +43,37 @@ pub(super) fn read(line: &str) -> Option<(&str, ForeignReport)> {
 
 /// Returns the id of the node that a line of DLM is about.
 pub(super) fn fenced_node(line: &str) -> Option<&str> {
-    Some(pattern!(r"\bfence [a-z]+ (\d+) ").captures(line)?.get(1)?.as_str())
+    Some(regex!(r"\bfence [a-z]+ (\d+) ").captures(line)?.get(1)?.as_str())
 }
 
 /// Returns whether a line only quotes a command or a package, or is about the fences of a graphics driver.
 fn is_about_something_else(program: &str, message: &str) -> bool {
-    pattern!(r"^(?:sudo|su|sshd|CROND?|audit\w*|yum|dnf|zypper|\S*ansible\S*)$").is_match(program)
+    regex!(r"^(?:sudo|su|sshd|CROND?|audit\w*|yum|dnf|zypper|\S*ansible\S*)$").is_match(program)
         || message.starts_with("ansible-")
-        || pattern!(r"(?i)dma.fence|\[drm\b|\b(?:i915|amdgpu|radeon|nouveau|vmwgfx|qxl)\b|fence-agents")
+        || regex!(r"(?i)dma.fence|\[drm\b|\b(?:i915|amdgpu|radeon|nouveau|vmwgfx|qxl)\b|fence-agents")
             .is_match(message)
 }
 
 fn classify(message: &str) -> Option<ForeignReport> {
     // DRBD's handler exits with 3, 4 or 7 if the peer is outdated or fenced.
-    let is_drbd_success = pattern!(r"fence-peer.*(?:exit code|returned) [347]\b").is_match(message);
-    let code = pattern!(
+    let is_drbd_success = regex!(r"fence-peer.*(?:exit code|returned) [347]\b").is_match(message);
+    let code = regex!(
         r"(?i)\b(?:result|receive|returned|exit(?:ed)?(?: with)?(?: code| status)?|rc|rv)[ :=]+(-?\d+)\b"
     )
     .captures_iter(message)
     .last();
     let is_zero = code.map(|found| &found[1] == "0");
-    let gives_up = pattern!(
-        r"(?i)\b(?:no actor|broken|impossible|timeout|giving up|gave up|unsuccessful\w*|stuck|not)\b"
-    );
+    let gives_up =
+        regex!(r"(?i)\b(?:no actor|broken|impossible|timeout|giving up|gave up|unsuccessful\w*|stuck|not)\b");
 
     if is_drbd_success {
         Some(ForeignReport::Succeeded)
     } else if is_zero == Some(false) || has_error_words(message) || gives_up.is_match(message) {
         Some(ForeignReport::Failed)
-    } else if is_zero == Some(true) || pattern!(r"(?i)\bsucce(?:ss|eded)|\bdone\b").is_match(message) {
+    } else if is_zero == Some(true) || regex!(r"(?i)\bsucce(?:ss|eded)|\bdone\b").is_match(message) {
         Some(ForeignReport::Succeeded)
     } else {
-        pattern!(r"(?i)\b(?:wait(?:s|ing)?|blocked|pending|retry(?:ing)?)\b")
+        regex!(r"(?i)\b(?:wait(?:s|ing)?|blocked|pending|retry(?:ing)?)\b")
             .is_match(message)
             .then_some(ForeignReport::Waiting)
     }

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use regex::regex;
+
 use super::header;
 
 /// Mail programs wrap lines at a width between these two.
@@ -36,7 +38,7 @@ pub(super) fn split_joined(line: &str) -> Vec<&str> {
         return vec![line];
     }
 
-    let next = pattern!(
+    let next = regex!(
         r"(?-u) (?:[A-Z][a-z]{2} +\d\d? |\d{4}-\d\d-\d\dT)\d\d:\d\d:\d\d[\d.:+Z-]* (?:\[\d+\] )?[\w.-]+ +[\w/-]+(?: *\[\d+\]|:)"
     );
     let mut lines = Vec::new();
@@ -66,5 +68,5 @@ pub(super) fn is_wrapped(width: usize, rest: &str) -> bool {
 
 /// Returns whether a line can be the rest of a message, and is no command, list or sentence of its own.
 pub(super) fn can_be_rest(text: &str) -> bool {
-    !pattern!(r"^(?:[$*`{]|\.\.\.|\[\S+@|\S+:\S+ ?#|(?:pcs|crm|sudo|I|We|The|This|Thanks)\b)").is_match(text)
+    !regex!(r"^(?:[$*`{]|\.\.\.|\[\S+@|\S+:\S+ ?#|(?:pcs|crm|sudo|I|We|The|This|Thanks)\b)").is_match(text)
 }

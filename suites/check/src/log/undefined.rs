@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::collector::LINES_MAX;
 use super::devices::DeviceTrouble;
@@ -20,13 +21,12 @@ pub(super) struct OrdinaryResources(BTreeSet<String>);
 
 impl OrdinaryResources {
     pub(super) fn note(&mut self, line: &str) {
-        if self.0.len() == LINES_MAX || !pattern!(r"\((?:ocf|lsb|systemd|service):|\)\[").is_match(line) {
+        if self.0.len() == LINES_MAX || !regex!(r"\((?:ocf|lsb|systemd|service):|\)\[").is_match(line) {
             return;
         }
 
-        let named = pattern!(
-            r"(?-u)([\w.-]+)(?::\d+)?\s+\((?:ocf|lsb|systemd|service):| [\w-]+\(([\w.-]+)\)\[\d+\]: "
-        );
+        let named =
+            regex!(r"(?-u)([\w.-]+)(?::\d+)?\s+\((?:ocf|lsb|systemd|service):| [\w-]+\(([\w.-]+)\)\[\d+\]: ");
         if let Some((text, [name])) = named.captures(line).map(|found| found.extract())
             && !text.starts_with(" fence_")
         {
@@ -91,7 +91,7 @@ fn ids<'a>(cib: Option<&'a Element>, kind: &'a str) -> Vec<&'a str> {
 }
 
 pub(super) fn is_like_device(name: &str) -> bool {
-    pattern!(r"(?i)stonith|fenc|sbd|ipmi|redfish|drac|(?:^|[^a-z])(?:st|bmc|ilo|pdu|apc|kdump)(?:[^a-z]|$)")
+    regex!(r"(?i)stonith|fenc|sbd|ipmi|redfish|drac|(?:^|[^a-z])(?:st|bmc|ilo|pdu|apc|kdump)(?:[^a-z]|$)")
         .is_match(name)
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use fencelab_cib::Element;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker};
+use regex::regex;
 
 use super::agent_words::{self, without_prefix};
 use super::cause::CauseKind;
@@ -117,7 +118,7 @@ impl UnknownLines {
 
     /// Forgets that corosync has marked a ring as faulty, if this line says that it works again.
     pub(super) fn forget_recovered_ring(&mut self, line: &str) {
-        let Some(found) = pattern!(r"Automatically recovered ring (\d)").captures(line) else { return };
+        let Some(found) = regex!(r"Automatically recovered ring (\d)").captures(line) else { return };
         let fault = format!("ringid {} interface", &found[1]);
         self.lines.retain(|old| !(old.line.contains(&fault) && host(&old.line) == host(line)));
     }

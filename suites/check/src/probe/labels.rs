@@ -1,5 +1,7 @@
 //! Compares the labels that a device gives its plugs with the names of the nodes.
 
+use regex::regex;
+
 use super::listing::PlugLabel;
 use super::{Probe, ProbeTarget};
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
@@ -99,7 +101,7 @@ fn unused_plug_of_node<'l>(
 /// Returns the nodes whose names occur in a label.
 fn named_nodes<'a>(label: &str, context: &RuleContext<'a>) -> Vec<&'a str> {
     // A capital letter can begin a word, as in `birchPS1`.
-    let spaced = pattern!(r"([a-z0-9])([A-Z])").replace_all(label, "$1 $2");
+    let spaced = regex!(r"([a-z0-9])([A-Z])").replace_all(label, "$1 $2");
     let parts = Vec::from_iter(label.split('.').chain(spaced.split('.')));
     let names = context.plans.iter().map(|plan| plan.name);
     let named = Vec::from_iter(names.filter(|name| parts.iter().any(|part| context.names.is_in(part, name))));

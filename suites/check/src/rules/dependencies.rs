@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_cib::Element;
+use regex::regex;
 
 /// Primitives that depend on other primitives.
 pub(super) struct Dependency<'a> {
@@ -113,7 +114,7 @@ pub(super) fn orders(root: &Element) -> Vec<Dependency<'_>> {
 pub(super) fn colocations(root: &Element) -> Vec<Dependency<'_>> {
     let mut found = within_groups(root);
     for colocation in root.all("rsc_colocation") {
-        if !pattern!(r"(?i)^\+?(?:inf|infinity|\d{7,})$").is_match(colocation.get("score")) {
+        if !regex!(r"(?i)^\+?(?:inf|infinity|\d{7,})$").is_match(colocation.get("score")) {
             continue;
         }
         found.extend(chain(&set_parts(root, colocation, "role")));

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use fencelab_cib::Element;
 use fencelab_fenced::PacemakerRelease;
+use regex::regex;
 
 use super::RuleContext;
 use super::dependencies::{
@@ -93,15 +94,15 @@ impl<'a> Consumer<'a> {
 
 impl<'a> Storage<'a> {
     fn from_path(path: &'a str) -> Option<Self> {
-        if let Some(rest) = pattern!(r"^/dev/drbd(?:[\d_]|/by-res/([^/]+)|/by-disk/)").captures(path) {
+        if let Some(rest) = regex!(r"^/dev/drbd(?:[\d_]|/by-res/([^/]+)|/by-disk/)").captures(path) {
             return Some(Self::Drbd(rest.get(1).map(|name| name.as_str())));
         }
         // The device mapper joins the names with a hyphen, and doubles the hyphens within them.
         if let Some(name) = path.strip_prefix("/dev/mapper/") {
-            let group = pattern!(r"^((?:[^-]|--)+)-[^-]").captures(name)?;
+            let group = regex!(r"^((?:[^-]|--)+)-[^-]").captures(name)?;
             return Some(Self::VolumeGroup(group[1].replace("--", "-")));
         }
-        let group = pattern!(r"^/dev/([^/]+)/[^/]+$").captures(path)?;
+        let group = regex!(r"^/dev/([^/]+)/[^/]+$").captures(path)?;
         Some(Self::VolumeGroup(group[1].to_owned()))
     }
 }
@@ -275,8 +276,7 @@ impl<'a> StorageStack<'a> {
         }
 
         let is_old = self.context.setup.cib.options.version.release < PacemakerRelease(2, 1, 0);
-        let has_old_schema =
-            pattern!(r"^pacemaker-(?:[012]\.|3\.[0-6]$)").is_match(root.get("validate-with"));
+        let has_old_schema = regex!(r"^pacemaker-(?:[012]\.|3\.[0-6]$)").is_match(root.get("validate-with"));
         let (action, role) = match provider.member.is_promoted {
             false => ("start", "Started"),
             true if is_old || has_old_schema => ("promote", "Master"),

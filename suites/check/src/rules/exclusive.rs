@@ -1,6 +1,7 @@
 //! The rule that a resource which only one node may use is never active on two.
 
 use fencelab_cib::{Element, is_true};
+use regex::regex;
 
 use super::RuleContext;
 use super::dependencies::{meta_attribute, option};
@@ -77,7 +78,7 @@ fn is_exclusive(primitive: &Element, is_cloned: bool) -> bool {
 /// Returns whether a mount is declared safe to clone, and the name of its device does not contradict that.
 fn has_local_disks(mount: &Element) -> bool {
     let shared =
-        pattern!(r"^/dev/(?:drbd|mapper/(?:mpath|3[0-9a-f]{16})|disk/by-id/(?:wwn-|scsi-3|dm-uuid-mpath))");
+        regex!(r"^/dev/(?:drbd|mapper/(?:mpath|3[0-9a-f]{16})|disk/by-id/(?:wwn-|scsi-3|dm-uuid-mpath))");
     option(mount, "force_clones").is_some_and(is_true)
         && !shared.is_match(option(mount, "device").unwrap_or_default())
 }

@@ -8,6 +8,7 @@ use fencelab_cib::agent::AgentMetadata;
 use fencelab_fenced::FenceAction;
 use fencelab_fenced::cib::{DevicePlacement, FenceResource};
 use fencelab_fenced::device::{Device, HostArgument};
+use regex::regex;
 
 use super::RuleContext;
 use super::names::map_entry;
@@ -104,7 +105,7 @@ pub(super) fn misplaced_systems(context: &RuleContext<'_>) -> Vec<CheckFinding> 
 fn misplaced_system(candidate: &DeviceCandidate<'_>) -> Option<CheckFinding> {
     let (id, given) = (candidate.id(), &candidate.device.parameters);
     let (name, path) = ["redfish_uri", "redfish-uri"].into_iter().find_map(|it| given.get_key_value(it))?;
-    let is_system = pattern!(r"^[\w/.-]*/Systems/[\w.-]+/?$").is_match(path);
+    let is_system = regex!(r"^[\w/.-]*/Systems/[\w.-]+/?$").is_match(path);
     if !is_system || candidate.options.explicit("systems_uri").is_some() {
         return None;
     }

@@ -3,6 +3,7 @@
 use fencelab_fenced::PacemakerRelease;
 use fencelab_fenced::cib::{RenamedOption, VersionSource};
 use fencelab_fenced::device::HostArgument;
+use regex::regex;
 
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
@@ -41,7 +42,7 @@ pub(super) fn renamed_options(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             let finding = CheckFinding::new(FindingKind::IgnoredOption, reason);
             let restates_default = new == "fencing-enabled"
                 && old_value.is_none()
-                && pattern!("(?i)^(?:true|yes|y|on|1)$").is_match(new_value);
+                && regex!("(?i)^(?:true|yes|y|on|1)$").is_match(new_value);
             Some(match new {
                 _ if restates_default => finding.into_note(),
                 // Under its old name, the value might switch fencing off.

@@ -1,12 +1,12 @@
 //! The texts of a console, which are Jinja templates that can show the plugs.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use data_encoding::{BASE64, BASE64URL_NOPAD};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
-use regex::Regex;
+use regex::regex;
 
 use crate::spec::pattern::{PatternInput, PlugPattern};
 
@@ -198,9 +198,10 @@ impl TemplateBuilder {
 /// Returns the variables of a text that has slices, such as `plugs[:8]`. The template engine does not report what is
 /// sliced, so it is asked about a copy with an index in place of each slice.
 fn sliced_variables(source: &str) -> Vec<String> {
-    static SLICE: LazyLock<Option<Regex>> =
-        LazyLock::new(|| Regex::new(r#"\[[^\[\]{}"':]*:[^\[\]{}"']*\]"#).ok());
-    let Some(slice) = SLICE.as_ref().filter(|slice| slice.is_match(source)) else { return Vec::new() };
+    let slice = regex!(r#"\[[^\[\]{}"':]*:[^\[\]{}"']*\]"#);
+    if !slice.is_match(source) {
+        return Vec::new();
+    }
     let indexed = slice.replace_all(source, "[0]");
     let environment = Environment::new();
     let template = environment.template_from_str(&indexed);

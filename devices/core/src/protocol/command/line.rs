@@ -7,10 +7,9 @@
 //! ```
 
 use std::fmt::Write as _;
-use std::sync::LazyLock;
 
 use fencelab_wire::command::{CommandAnswer, CommandCall};
-use regex::Regex;
+use regex::regex;
 
 use crate::interpreter::session::HEAD_END;
 
@@ -28,8 +27,7 @@ pub(super) fn call_line(call: &CommandCall) -> String {
 
 /// Returns a line as the log shows it. Each run has its own loopback address, and the logs of two runs are compared.
 pub(super) fn logged_line(line: &str) -> String {
-    static LOOPBACK: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\b127(\.\d+){3}(:\d+)?\b").ok());
-    LOOPBACK.as_ref().map_or(line.into(), |address| address.replace_all(line, "{host}")).into_owned()
+    regex!(r"\b127(\.\d+){3}(:\d+)?\b").replace_all(line, "{host}").into_owned()
 }
 
 /// Writes blanks, control characters and `%` as in a URL, so that `\S+` matches one whole argument.

@@ -1,13 +1,12 @@
 //! Reads the calls of a transcript, and tells what in them belongs to the site at which they were recorded.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript};
 use fencelab_wire::command::{CommandAnswer, CommandCall, CommandMessage, NAME};
-use regex::Regex;
+use regex::regex;
 
 use super::line::encode_word;
 use crate::spec::StandInProgram;
@@ -106,9 +105,9 @@ impl RecordedCall {
 
     /// Returns the pattern for a text in which each host name or address, with its port, may be another one.
     fn with_any_address(&self, text: &str) -> String {
-        static NAMES: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(\w[\w.-]*)(?::\d+)?").ok());
+        let names = regex!(r"(\w[\w.-]*)(?::\d+)?");
         let host = self.site("host");
-        // An IPv6 address has colons, so `NAMES` would not find it.
+        // An IPv6 address has colons, so `names` would not find it.
         if let Some(host) = host
             && host.contains(':')
             && let Some((before, after)) = text.split_once(host)
@@ -122,9 +121,7 @@ impl RecordedCall {
         };
         let mut pattern = String::new();
         let mut end = 0;
-        for found in
-            NAMES.iter().flat_map(|names| names.captures_iter(text)).filter(|found| is_address(&found[1]))
-        {
+        for found in names.captures_iter(text).filter(|found| is_address(&found[1])) {
             pattern += &(literal(&text[end..found.get_match().start()]) + r"\S+");
             end = found.get_match().end();
         }

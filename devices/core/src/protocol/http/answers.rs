@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use regex::Regex;
+use regex::regex;
 use toml::Spanned;
 
 use super::faults::HTTP_ERRORS;
@@ -28,9 +28,6 @@ const CAUSES: [(&str, Option<&str>); 4] = [
     ("expired", Some("http-401")),
     ("unknown", None),
 ];
-
-/// The tag that includes a part, in any spelling.
-static INCLUDE: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\{%[-+]?\s*include\b").ok());
 
 /// Returns the names of all errors.
 pub(super) fn error_names() -> &'static [&'static str] {
@@ -67,7 +64,7 @@ impl AnswerTexts<'_, '_> {
             text = text.replace(&format!("{{% include \"{name}\" %}}"), part.get_ref());
         }
         let text = Spanned::new(content.map_or(at, Spanned::span), text);
-        if INCLUDE.as_ref().is_some_and(|include| include.is_match(text.get_ref())) {
+        if regex!(r"\{%[-+]?\s*include\b").is_match(text.get_ref()) {
             let hint = Some("write {% include \"NAME\" %} with a name from `parts`".to_owned());
             return Err(self.place.error(&text, "the text includes what is no part", hint));
         }

@@ -2,12 +2,10 @@
 //!
 //! A recording does not show how they are computed, so replays and learnt devices accept them unchecked.
 
-use std::sync::LazyLock;
-
 pub(super) use fencelab_secrets::fields::hashed::has_hash;
 use fencelab_secrets::fields::hashed::hashed_logins;
 use fencelab_secrets::{MaskEdit, PLACEHOLDER, apply};
-use regex::bytes::{Captures, Regex};
+use regex::bytes::{Captures, Regex, regex};
 
 /// The keys that only count requests, date them, or avoid caches.
 const COUNTERS: [&str; 8] = ["_", "_dc", "expires", "nocache", "rand", "rnd", "seq", "ts"];
@@ -15,8 +13,9 @@ const COUNTERS: [&str; 8] = ["_", "_dc", "expires", "nocache", "rand", "rnd", "s
 const UNIQUE_ENDINGS: [&str; 5] = ["nonce", "timestamp", "clienttoken", "requestid", "challenge"];
 
 /// A name with its value, in a query, a form, JSON or XML.
-static PAIR: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(r#"(?-u)([\w-]+)(="?|"\s*:\s*"?|>)([\w%+/.:-]+=*)"#).ok());
+fn pair_pattern() -> &'static Regex {
+    regex!(r#"(?-u)([\w-]+)(="?|"\s*:\s*"?|>)([\w%+/.:-]+=*)"#)
+}
 
 /// Returns whether a key has another value in each request.
 #[must_use]
@@ -35,7 +34,7 @@ pub fn mask_proofs(text: &[u8]) -> Vec<u8> {
 /// Masks all values of a target or a content that the same client would not send again.
 pub(super) fn mask_computed(text: &[u8]) -> Vec<u8> {
     let text = mask_proofs(text);
-    let Some(pattern) = PAIR.as_ref() else { return text };
+    let pattern = pair_pattern();
     let masked = pattern.replace_all(&text, |pair: &Captures<'_>| {
         // A value with `=` has swallowed the name of the next pair, as in `seq=1+state=off`.
         if is_volatile(&String::from_utf8_lossy(&pair[1])) && !pair[3].ends_with(b"=") {

@@ -1,5 +1,7 @@
 //! Applies the commands of `crm`.
 
+use regex::regex;
+
 use super::{init, statements};
 use crate::input::cib::set_value;
 use crate::input::commands::{CommandOutcome, require_no_device, update};
@@ -15,7 +17,7 @@ pub(in crate::input) fn run(draft: &mut InputDraft, source: &str, arguments: &[&
     let kind = |verb| if verb == "meta" { "meta_attributes" } else { "instance_attributes" };
     let result = match arguments[option_count..] {
         ["configure" | "config" | "conf", ref rest @ ..] => return configure(draft, source, rest),
-        [word] if pattern!("^conf(?:ig|igure)?<<").is_match(word) => return configure(draft, source, &[]),
+        [word] if regex!("^conf(?:ig|igure)?<<").is_match(word) => return configure(draft, source, &[]),
         ["resource", verb @ ("param" | "meta"), id, "set", name, value] => {
             update(draft, id, kind(verb), &[(name, value)])
         }

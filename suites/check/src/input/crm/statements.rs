@@ -1,6 +1,7 @@
 //! Applies the statements of `crm configure`.
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use crate::gaps::ConfigPart;
 use crate::input::cib::{child_mut, location, nvpair, primitive, set_pair, set_value};
@@ -175,8 +176,7 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
 
 /// Reads a score with its colon, such as `-inf:`.
 pub(in crate::input) fn score(word: &str) -> Option<String> {
-    let (_, [sign, size]) =
-        pattern!(r"^([+-]?)(\d+|(?i:inf|infinity|mandatory)):$").captures(word)?.extract();
+    let (_, [sign, size]) = regex!(r"^([+-]?)(\d+|(?i:inf|infinity|mandatory)):$").captures(word)?.extract();
     let size = if size.starts_with(|first: char| first.is_ascii_digit()) { size } else { "INFINITY" };
     Some(format!("{}{size}", sign.trim_start_matches('+')))
 }

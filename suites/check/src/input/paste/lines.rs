@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::text::{Continuation, LineFormat, PrintedText, ShellPrompt, TextNotes, without_codes};
+use regex::regex;
 
 use crate::input::{commands, corosync, crm, indirect, pcs, sbd, xml};
 
@@ -34,7 +35,7 @@ impl PastedLine {
     /// Returns what follows the prompt, if the line has one.
     pub(super) fn command(&self) -> Option<&str> {
         let text = self.text.as_str();
-        let is_variable = pattern!(r"^\$[\w{(]").is_match(text) && !commands::is_tool_call(&text[1..]);
+        let is_variable = regex!(r"^\$[\w{(]").is_match(text) && !commands::is_tool_call(&text[1..]);
         // A pattern that pcs prints may end with `$`, as a prompt does.
         if is_variable || pcs::listing::is_label(text) {
             return None;
@@ -42,7 +43,7 @@ impl PastedLine {
 
         // These prompts need no blank after them: `crm(live)configure#`, `[root@n1 ~]#`, `root@n1:~#`,
         // `n1:~ #`, and `#` or `$` alone.
-        let joined = pattern!(
+        let joined = regex!(
             r"^(?:crm\([^)]*\)[\w ]*#|(?:\[[^\]]*@[^\]]*\]|[\w.-]+@[\w.:~/-]+ ?)[#$]|[\w.@-]+:[~/][\w./-]* ?[#>]|[#$])"
         );
         let prompt_length = match joined.find(text) {
@@ -76,13 +77,13 @@ pub(super) fn begins_statement(text: &str) -> bool {
 
 /// Returns whether a line stands for lines that were left out.
 pub(super) fn is_omission(text: &str) -> bool {
-    pattern!(r"(?i)^[\[(<#* -]*(?:\.{3,}|…|(?:\. ){2,}\.|\W*(?:snip(?:ped)?|(?:output )?(?:omitted|truncated)))[\])>#*. -]*$")
+    regex!(r"(?i)^[\[(<#* -]*(?:\.{3,}|…|(?:\. ){2,}\.|\W*(?:snip(?:ped)?|(?:output )?(?:omitted|truncated)))[\])>#*. -]*$")
         .is_match(text)
 }
 
 /// Returns whether a line begins with a time, as those of all logs do.
 pub(in crate::input) fn has_time(text: &str) -> bool {
-    pattern!(r"^.{0,16}\d\d:\d\d:\d\d[ .+,Z\]-]").is_match(text)
+    regex!(r"^.{0,16}\d\d:\d\d:\d\d[ .+,Z\]-]").is_match(text)
 }
 
 /// The lines of configurations, for the common reader of text.
@@ -101,7 +102,7 @@ impl LineFormat for ConfigLines {
         let (previous, line) = (String::from_utf8_lossy(previous), String::from_utf8_lossy(line));
         let is_open =
             previous.contains('=') && previous.trim().contains(' ') && !previous.trim_end().ends_with('\\');
-        let is_rest = pattern!(r"^ ?(?:(?:\S+ )?\S*=|[a-z\d(][^\s]*\s*$)").is_match(&line);
+        let is_rest = regex!(r"^ ?(?:(?:\S+ )?\S*=|[a-z\d(][^\s]*\s*$)").is_match(&line);
         if is_open
             && is_rest
             && !line.trim_start().starts_with("# ")
@@ -162,13 +163,12 @@ fn indentation(line: &[u8]) -> usize {
 }
 
 fn without_markup(line: &str) -> String {
-    let line = pattern!(r"</?(?:pre|code|details|summary)>").replace_all(line, "");
+    let line = regex!(r"</?(?:pre|code|details|summary)>").replace_all(line, "");
     let text = line.trim_start_matches([' ', '\t', '>']);
     // A sentence may quote the command that has created a device. Other commands in sentences are often mere advice.
-    let quoted =
-        pattern!(r"^[A-Z][\w ,']*(?::? `|: )((?:sudo )?pcs [^`]*stonith create [^`]*)").captures(text);
+    let quoted = regex!(r"^[A-Z][\w ,']*(?::? `|: )((?:sudo )?pcs [^`]*stonith create [^`]*)").captures(text);
     let text = quoted.and_then(|found| found.get(1)).map_or(text, |command| command.as_str());
-    if pattern!(r"^(?:```|~~~)[\w-]*$|^\{(?:code|noformat)[^}]*\}$").is_match(text) {
+    if regex!(r"^(?:```|~~~)[\w-]*$|^\{(?:code|noformat)[^}]*\}$").is_match(text) {
         return String::new();
     }
     let text = if text.starts_with('`') { text.trim_matches('`') } else { text.trim_end_matches("```") };
@@ -185,7 +185,7 @@ fn without_markup(line: &str) -> String {
 /// Removes a comment after a statement or an option. After other words, `#` may end a prompt.
 fn without_comment(text: &str) -> &str {
     let mut starts =
-        pattern!(r"\s+#(?:\s|$)").find_iter(text).take(QUOTED_MARKS_MAX).map(|mark| &text[..mark.start()]);
+        regex!(r"\s+#(?:\s|$)").find_iter(text).take(QUOTED_MARKS_MAX).map(|mark| &text[..mark.start()]);
     starts
         .find(|start| crate::input::words::split(start).is_some())
         .filter(|start| start.contains('=') || begins_statement(start) || crm::begins_with_keyword(start))
@@ -198,7 +198,7 @@ fn without_comment(text: &str) -> &str {
 /// Prose and the ends of code blocks limit what is around it.
 fn mark_comments(source: &str, lines: &mut [PastedLine]) {
     let is_script = lines.first().is_some_and(|line| line.text.starts_with("#!"))
-        || pattern!(r"\.(?:sh|bash|crm|pcs|conf)$|(?:^|/)sbd$").is_match(source);
+        || regex!(r"\.(?:sh|bash|crm|pcs|conf)$|(?:^|/)sbd$").is_match(source);
     for block in lines.split_mut(|line| line.text.is_empty() || is_prose(&line.text)) {
         let has_bare_command =
             is_script || is_saved_file(block) || block.iter().any(|line| is_bare_command(&line.text));
@@ -213,9 +213,9 @@ fn mark_comments(source: &str, lines: &mut [PastedLine]) {
                 || crm::is_clear_statement(rest) && !has_bare_statement
                 || is_session
                     && (indirect::has_command(rest)
-                        || pattern!(r"^(?:export )?[A-Z][A-Z\d_]*=").is_match(rest));
+                        || regex!(r"^(?:export )?[A-Z][A-Z\d_]*=").is_match(rest));
             // A wrapped rule can begin with an attribute such as `#uname`.
-            let is_content = pattern!(r"^#(?:uname|kind|id)(?: |$)|-->$").is_match(&line.text)
+            let is_content = regex!(r"^#(?:uname|kind|id)(?: |$)|-->$").is_match(&line.text)
                 || is_omission(&line.text) && !is_script;
             line.is_comment = !is_content && (has_bare_command || !is_command);
         }
@@ -227,7 +227,7 @@ fn is_prose(text: &str) -> bool {
 }
 
 fn is_bare_command(text: &str) -> bool {
-    commands::is_tool_call(text) || pattern!(r"^(?:set -[a-z]|(?:fi|done|esac)$)").is_match(text)
+    commands::is_tool_call(text) || regex!(r"^(?:set -[a-z]|(?:fi|done|esac)$)").is_match(text)
 }
 
 /// Returns whether the lines hold a configuration that no command before it has printed.
@@ -237,8 +237,8 @@ fn is_saved_file(block: &[PastedLine]) -> bool {
         return true;
     }
 
-    let listing = pattern!(r"^(?:Cluster Name:|Resource: .*\(class=)");
-    let prints = pattern!(r"\b(?:cat|show|config|edit|full)\b|\bcrm(?: conf\w*)?$|<<|\\$");
+    let listing = regex!(r"^(?:Cluster Name:|Resource: .*\(class=)");
+    let prints = regex!(r"\b(?:cat|show|config|edit|full)\b|\bcrm(?: conf\w*)?$|<<|\\$");
     let start =
         block.iter().position(|line| crm::is_clear_statement(&line.text) || listing.is_match(&line.text));
     start.is_some_and(|start| {
@@ -248,7 +248,7 @@ fn is_saved_file(block: &[PastedLine]) -> bool {
 
 /// Returns the name and the rest, if a command begins by setting a variable.
 pub(super) fn assignment(text: &str) -> Option<[&str; 2]> {
-    Some(pattern!(r"^(?:(?:export|local|readonly) )?([A-Za-z_]\w*)=(.*)").captures(text)?.extract().1)
+    Some(regex!(r"^(?:(?:export|local|readonly) )?([A-Za-z_]\w*)=(.*)").captures(text)?.extract().1)
 }
 
 /// Marks the lines that set a variable which another line uses.
@@ -259,7 +259,7 @@ fn mark_assignments(lines: &mut [PastedLine]) {
         line.is_assignment = assignment(&line.text).is_some_and(|[name, value]| {
             used.contains(name) && !(value.contains('$') && value.contains(name))
         });
-        used.extend(pattern!(r"\$\{?(\w+)").captures_iter(&line.text).map(|found| found[1].to_owned()));
+        used.extend(regex!(r"\$\{?(\w+)").captures_iter(&line.text).map(|found| found[1].to_owned()));
     }
 }
 
@@ -268,7 +268,7 @@ fn mark_assignments(lines: &mut [PastedLine]) {
 /// It continues after a backslash, and while a quote is open. One that `is_open_ended` also takes the
 /// following lines of options, whose backslashes mail and forums often lose.
 pub(super) fn statement(lines: &[PastedLine], first: &str, is_open_ended: bool) -> (usize, String) {
-    let options = pattern!(
+    let options = regex!(
         r"^(?:(?:params|meta|op|attributes|utilization|operations|rule)(?: +(?:monitor|start|stop|\S*=|\S+:|\\)|$)|(?:(?:monitor|start|stop) +)?[a-z][\w.-]*=|--[a-z]+\b)"
     );
     let mut text = first.to_owned();
@@ -320,7 +320,7 @@ pub(super) fn printed_line(lines: &[PastedLine]) -> (usize, String) {
         let is_open = text.contains("=\"") && crate::input::words::printed_pairs(&text).is_none();
         // Only these lines have notes in parentheses, such as `(id:away)`.
         let has_notes =
-            pattern!(r"^(?:Resource|Node|\w+abled on|Constraint|Rule|Expression): |resource (?:pattern )?'")
+            regex!(r"^(?:Resource|Node|\w+abled on|Constraint|Rule|Expression): |resource (?:pattern )?'")
                 .is_match(&text);
         let is_in_note = is_left_open(&text, "(", ")") || next.text.starts_with('(');
         if !(is_open || has_notes && is_in_note) || next.text.is_empty() || next.begins_part() {

@@ -1,6 +1,7 @@
 //! Applies the commands of pcs.
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::services::{apply_to_services, change_operations, remove_operations};
 use crate::gaps::ConfigPart::{self, Constraints, Devices, Levels, NodeAttributes, Nodes, Properties};
@@ -447,7 +448,7 @@ fn add_location(draft: &mut InputDraft, words: &[&str]) -> Understood {
 }
 
 fn is_rule_option(word: &str) -> bool {
-    pattern!(r"^(?:id|constraint-id|role|score|score-attribute|resource-discovery)=").is_match(word)
+    regex!(r"^(?:id|constraint-id|role|score|score-attribute|resource-discovery)=").is_match(word)
 }
 
 /// Applies the words after `pcs cluster setup`: `NAME NODE [addr=…]… [transport …] [quorum NAME=VALUE…]`.

@@ -1,6 +1,7 @@
 //! Reads what pcs prints with `--output-format=json`.
 
 use fencelab_cib::Element;
+use regex::regex;
 use serde_json::Value;
 
 use crate::gaps::ConfigPart;
@@ -17,7 +18,7 @@ pub(in crate::input) fn read(
     output: &CommandOutput,
 ) -> Option<Understood> {
     let pcs_key =
-        pattern!(r#""(?:primitives|nvsets|location_set|target_node|quorum_options|agent_name|nvpairs)"\s*:"#);
+        regex!(r#""(?:primitives|nvsets|location_set|target_node|quorum_options|agent_name|nvpairs)"\s*:"#);
     if !pcs_key.is_match(text) {
         return None;
     }
@@ -46,7 +47,7 @@ pub(in crate::input) fn read(
         &[ConfigPart::Nodes]
     } else if root["meta_attributes"].is_array() && root["id"].is_null() {
         // The defaults of resources and those of operations look alike.
-        let matters = pattern!(r#""(?:target-role|priority|requires)""#).is_match(text);
+        let matters = regex!(r#""(?:target-role|priority|requires)""#).is_match(text);
         draft.note_skipped_placement();
         return Some(if matters { Err(UnreadSubject::Other) } else { Ok(()) });
     } else {

@@ -1,6 +1,7 @@
 //! Reads what pcs 0.9 to 0.12 prints: `pcs config`, and the commands that print one of its sections.
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use super::locations::LocationListing;
 use super::resources::ResourceListing;
@@ -59,11 +60,11 @@ pub(in crate::input) struct PcsListing {
 
 /// Returns the title and the rest of the line, if it is the heading of a section.
 fn heading(text: &str) -> Option<(&str, &str)> {
-    if let Some(found) = pattern!(r"^(Cluster Name|Cluster Properties): *(.*)$").captures(text) {
+    if let Some(found) = regex!(r"^(Cluster Name|Cluster Properties): *(.*)$").captures(text) {
         let (_, [title, rest]) = found.extract();
         return Some((title, rest));
     }
-    let title_alone = pattern!(
+    let title_alone = regex!(
         r"^(Corosync Nodes|Pacemaker (?:Remote )?Nodes|Resources|Stonith Devices|Fencing Levels|(?:Location|Ordering|Order|Colocation|Ticket)(?: Set)? Constraints|Alerts|(?:Resources|Operations) Defaults|Node (?:Attributes|Utilization)|Tags|Quorum|ACLs|UID/GID|Watchdogs):$"
     );
     let (_, [title]) = title_alone.captures(text)?.extract();
@@ -72,7 +73,7 @@ fn heading(text: &str) -> Option<(&str, &str)> {
 
 /// Returns whether a line begins with a heading or a label of pcs.
 pub(in crate::input) fn is_label(text: &str) -> bool {
-    let label = pattern!(
+    let label = regex!(
         r"^(?:(?:Resource(?: pattern)?|Group|Clone|Master|Bundle|Attributes|Meta Attrs|Meta Attributes|Operations|Target(?: \(\w+\))?|(?:En|Dis)abled on|Constraint|Rule|Expression):(?: |$)|Level \d+(?: -|:) |(?:\w+ )?resource (?:pattern )?')"
     );
     heading(text).is_some() || label.is_match(text)
@@ -263,8 +264,8 @@ impl PcsListing {
     /// Returns the section that a line begins without a heading, as in the output of `pcs stonith config`.
     fn implied_section(&self, text: &str, output: &CommandOutput) -> Option<Section> {
         let is_resource =
-            pattern!(r"^(?:Resource: \S+ \(class=|(?:Group|Clone|Master|Bundle): [\w.-]+$)").is_match(text);
-        let is_target = pattern!(r"^Target(?: \((?:node|regexp|attribute)\))?: \S+$").is_match(text);
+            regex!(r"^(?:Resource: \S+ \(class=|(?:Group|Clone|Master|Bundle): [\w.-]+$)").is_match(text);
+        let is_target = regex!(r"^Target(?: \((?:node|regexp|attribute)\))?: \S+$").is_match(text);
         let lists_levels = output.shows.contains(&ConfigPart::Levels);
         match &self.section {
             // `Resource: bmc (class=stonith type=fence_ipmilan)` or `Group: web`.
@@ -274,7 +275,7 @@ impl PcsListing {
             Section::Levels(_) => None,
             _ if is_target => Some(Section::Levels(None)),
             // `Node: node1` is a target only after the devices, or from a command that lists levels.
-            Section::Resources(_) if pattern!(r"^Node: \S+$").is_match(text) => Some(Section::Levels(None)),
+            Section::Resources(_) if regex!(r"^Node: \S+$").is_match(text) => Some(Section::Levels(None)),
             Section::None if lists_levels && text.starts_with("Node: ") => Some(Section::Levels(None)),
             // `Devices:` after the list of `Watchdogs:`.
             Section::Sbd(_) if text == "Devices:" => Some(Section::Sbd("SBD_DEVICE")),
@@ -287,8 +288,8 @@ impl PcsListing {
     fn read_entry(&mut self, draft: &mut InputDraft, indent: usize, text: &str) -> Option<Understood> {
         let is_inside = indent > self.indent || !self.is_after_block;
         let is_sentence =
-            self.has_entries && indent <= self.indent && pattern!(r"^[a-zA-Z]+(?: |$)").is_match(text);
-        if self.is_open() && pattern!(r"^No \w+ (?:set|defined|configured)$").is_match(text) {
+            self.has_entries && indent <= self.indent && regex!(r"^[a-zA-Z]+(?: |$)").is_match(text);
+        if self.is_open() && regex!(r"^No \w+ (?:set|defined|configured)$").is_match(text) {
             return Some(Ok(()));
         }
         // After a code block, a line without indentation needs a `-` or `_` to pass for a name or a setting.
@@ -357,24 +358,24 @@ impl PcsListing {
 
 /// Returns the names in a line of a list of nodes. `pcs status nodes` puts their state before them.
 fn node_names(text: &str) -> Option<impl Iterator<Item = &str>> {
-    let line = pattern!(r"^(?:(?:Online|Standby[^:]*|Maintenance|Offline):)?((?: *[a-zA-Z\d][\w.:-]*\b)*)$");
+    let line = regex!(r"^(?:(?:Online|Standby[^:]*|Maintenance|Offline):)?((?: *[a-zA-Z\d][\w.:-]*\b)*)$");
     Some(line.captures(text)?.get(1)?.as_str().split_whitespace())
 }
 
 /// Reads `NAME: VALUE` or `NAME=VALUE`.
 fn setting(text: &str) -> Option<(&str, String)> {
-    let line = pattern!(r"^([a-z][\w.-]*)(?:: +|:$|=)(.*?)(?: \((?:id: ?[^)]*|default)\))?$");
+    let line = regex!(r"^([a-z][\w.-]*)(?:: +|:$|=)(.*?)(?: \((?:id: ?[^)]*|default)\))?$");
     let (_, [name, value]) = line.captures(text)?.extract();
     Some((name, value.trim_matches('"').to_owned()))
 }
 
 fn read_level(draft: &mut InputDraft, target: &mut Option<LevelNodes>, text: &str) -> Option<()> {
-    if let Some(found) = pattern!(r"^Level (\d+)(?: -|:) +(.+)$").captures(text) {
+    if let Some(found) = regex!(r"^Level (\d+)(?: -|:) +(.+)$").captures(text) {
         let devices: Vec<_> = found[2].split([' ', ',']).filter(|id| !id.is_empty()).collect();
         draft.cib.put_level(target.as_ref()?, &found[1], &devices.join(","));
         return Some(());
     }
-    let found = pattern!(r"^(?:Node|Target(?: \((\w+)\))?): (.+)$").captures(text)?;
+    let found = regex!(r"^(?:Node|Target(?: \((\w+)\))?): (.+)$").captures(text)?;
     let value = found[2].to_owned();
     // Early versions print a pattern like a name.
     *target = Some(match found.get(1).map(|kind| kind.as_str()) {
@@ -388,7 +389,7 @@ fn read_level(draft: &mut InputDraft, target: &mut Option<LevelNodes>, text: &st
 
 /// Reads a default, or the line that begins the set `id` of the following ones.
 fn read_default(draft: &mut InputDraft, section: &str, id: &mut String, text: &str) -> Option<()> {
-    if let Some(found) = pattern!(r"^Meta Attrs: *(\S*)(?: score=(\S+))?").captures(text) {
+    if let Some(found) = regex!(r"^Meta Attrs: *(\S*)(?: score=(\S+))?").captures(text) {
         found[1].clone_into(id);
         if let Some(score) = found.get(2) {
             draft.cib.defaults_mut(section, id).set("score", score.as_str());
@@ -402,7 +403,7 @@ fn read_default(draft: &mut InputDraft, section: &str, id: &mut String, text: &s
 
 /// Reads `NODE: NAME=VALUE…` into the sets of one kind.
 fn read_node_values(draft: &mut InputDraft, kind: &str, text: &str) -> Option<Understood> {
-    let (_, [node, pairs]) = pattern!(r"^([\w.-]+): +(\S+=.*)$").captures(text)?.extract();
+    let (_, [node, pairs]) = regex!(r"^([\w.-]+): +(\S+=.*)$").captures(text)?.extract();
     if kind == "instance_attributes" {
         draft.show(&[ConfigPart::NodeAttributes]);
     }

@@ -11,6 +11,7 @@
 //! ```
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use crate::input::cib::location;
 use crate::input::draft::{InputDraft, Understood};
@@ -57,10 +58,10 @@ impl LocationListing {
         indent: usize,
         text: &str,
     ) -> Option<Understood> {
-        let sentence = pattern!(
+        let sentence = regex!(
             r"^(?:(?<role>\w+) )?resource (?<pattern>pattern )?'(?<id>.+?)'(?: (?<verb>prefers|avoids) node '(?<node>.+?)' with score (?<score>\S+))?(?: \(|$)"
         );
-        let on_node = pattern!(r"^(?:(?:En|Dis)abled on|Node): (\S+) \(score: ?([^)]+)\)");
+        let on_node = regex!(r"^(?:(?:En|Dis)abled on|Node): (\S+) \(score: ?([^)]+)\)");
         if let Some(found) = sentence.captures(text) {
             let sign =
                 if found.name("verb").is_some_and(|verb| verb.as_str() == "avoids") { "-" } else { "" };
@@ -69,7 +70,7 @@ impl LocationListing {
             let constraint = location(&found["id"], found.name("pattern").is_some(), node);
             let role = found.name("role").map_or("", |role| role.as_str());
             self.begin(draft, Some(with_notes(constraint.with("role", role), text)));
-        } else if let Some(found) = pattern!(r"^Resource( pattern)?:(?: (\S+))?$").captures(text) {
+        } else if let Some(found) = regex!(r"^Resource( pattern)?:(?: (\S+))?$").captures(text) {
             self.begin(draft, None);
             // For a constraint on a set, the resources are not printed.
             self.resource = found.get(2).map(|id| (id.as_str().to_owned(), found.get(1).is_some()));
@@ -77,7 +78,7 @@ impl LocationListing {
             let (id, is_pattern) = self.resource.as_ref()?;
             let constraint = location(id, *is_pattern, Some((&found[1], &found[2])));
             self.begin(draft, Some(with_notes(constraint, text)));
-        } else if let Some(found) = pattern!(r"^Constraint: (\S+)").captures(text) {
+        } else if let Some(found) = regex!(r"^Constraint: (\S+)").captures(text) {
             let (id, is_pattern) = self.resource.as_ref()?;
             let constraint = location(id, *is_pattern, None).with("id", &found[1]);
             self.begin(draft, Some(with_notes(constraint, text)));
@@ -95,7 +96,7 @@ impl LocationListing {
     }
 
     fn read_rule(&mut self, indent: usize, text: &str) -> Option<()> {
-        let line = pattern!(r"^(Rule|Expression|Date Spec|Duration): *(.*?) *(?:\(id: ?[^)]*\))?$");
+        let line = regex!(r"^(Rule|Expression|Date Spec|Duration): *(.*?) *(?:\(id: ?[^)]*\))?$");
         let (_, [label, rest]) = line.captures(text)?.extract();
         self.constraint.as_ref()?;
         // The rules that are indented at least as far as this line end here. But the outermost one stays open
@@ -127,6 +128,6 @@ impl LocationListing {
 
 /// Adds the attributes that a line has in parentheses.
 fn with_notes(constraint: Element, text: &str) -> Element {
-    let notes = pattern!(r"\((id|role|resource-discovery)[:=] ?([^)]+)\)").captures_iter(text);
+    let notes = regex!(r"\((id|role|resource-discovery)[:=] ?([^)]+)\)").captures_iter(text);
     notes.fold(constraint, |constraint, note| constraint.with(&note[1], &note[2]))
 }

@@ -13,6 +13,7 @@
 //! ```
 
 use fencelab_cib::Element;
+use regex::regex;
 
 use crate::input::cib::{child_mut, nvpair};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
@@ -106,7 +107,7 @@ impl ResourceListing {
             self.place = PairPlace::Nowhere;
             return Some(Ok(()));
         }
-        let label = pattern!(
+        let label = regex!(
             r"^(Attributes|Meta Attrs|Meta Attributes|Operations|Utilization|Description|Rule|Docker|Podman|Rkt|Network|Port Mapping|Storage Mapping): *(.*)$"
         );
         let found = label.captures(text).map(|found| found.extract::<2>());
@@ -153,7 +154,7 @@ impl ResourceListing {
                     draft.pcs_nodes.first_utilization = Some(draft.place.clone());
                 }
                 // Newer versions print the id of the set here, and its pairs in the following lines.
-                let set = pattern!(r"^([\w.:-]+)(?: score=(\S+))?$").captures(rest);
+                let set = regex!(r"^([\w.:-]+)(?: score=(\S+))?$").captures(rest);
                 let field =
                     |index| set.as_ref().and_then(|set| set.get(index)).map_or("", |group| group.as_str());
                 resource.children.push(Element::new(kind).with("id", field(1)).with("score", field(2)));
@@ -183,7 +184,7 @@ impl ResourceListing {
     }
 
     fn add_pairs(&mut self, draft: &mut InputDraft, text: &str) -> Understood {
-        let pairs = words::printed_pairs(&pattern!(r" \(id: ?[^)]*\)$").replace(text, ""));
+        let pairs = words::printed_pairs(&regex!(r" \(id: ?[^)]*\)$").replace(text, ""));
         let mut is_read = pairs.is_some();
         if let Some(set) = self.open.last_mut().and_then(|(_, resource)| resource.children.last_mut()) {
             for (name, value) in pairs.unwrap_or_default() {
@@ -211,7 +212,7 @@ impl ResourceListing {
 
     /// Reads `monitor interval=60s (ID)`, or `monitor: ID` and the pairs below it.
     fn read_operation(&mut self, text: &str) -> Option<()> {
-        let line = pattern!(r"^(?:([\w-]+): \S+|(?:([\w-]+) +)?((?:[\w-]+=\S* *)*)(?:\(\S+\))?)$");
+        let line = regex!(r"^(?:([\w-]+): \S+|(?:([\w-]+) +)?((?:[\w-]+=\S* *)*)(?:\(\S+\))?)$");
         if !text.contains(['=', ':', '(']) {
             return None;
         }
@@ -229,11 +230,10 @@ impl ResourceListing {
 }
 
 fn read_resource(text: &str) -> Option<Element> {
-    if let Some(found) = pattern!(r"^(Group|Clone|Master|Bundle): ([\w.-]+)$").captures(text) {
+    if let Some(found) = regex!(r"^(Group|Clone|Master|Bundle): ([\w.-]+)$").captures(text) {
         return Some(Element::new(&found[1].to_lowercase()).with("id", &found[2]));
     }
-    let (_, [id, agent]) =
-        pattern!(r"^Resource: (\S+) \((class=[^)]*type=[^)]*)\)$").captures(text)?.extract();
+    let (_, [id, agent]) = regex!(r"^Resource: (\S+) \((class=[^)]*type=[^)]*)\)$").captures(text)?.extract();
     let resource = Element::new("primitive").with("id", id);
     Some(
         agent

@@ -1,5 +1,7 @@
 //! Lets the built-in agent describe the device, and compares the installed agent with it.
 
+use regex::regex;
+
 use super::Diagnosis;
 use crate::probe::endpoint::{is_console, uses_tls};
 use crate::probe::experiments::{self, OPERATOR, OptionChange};
@@ -162,9 +164,8 @@ impl Diagnosis<'_, '_> {
     /// Returns the result if the list of the device is empty, or lacks the plug.
     fn find_missing_plug(&mut self, failure: &DeviceFailure, says_off: bool) -> Option<PlugResult> {
         // A list has the names of virtual machines, so it says nothing about a UUID.
-        let is_uuid = |plug: &&str| {
-            pattern!(r"^[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$").is_match(plug)
-        };
+        let is_uuid =
+            |plug: &&str| regex!(r"^[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$").is_match(plug);
         if failure.code != Some(DeviceCode::NoSuchPlug) && self.target.candidate.plugs().iter().any(is_uuid) {
             return None;
         }
