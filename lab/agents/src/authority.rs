@@ -23,12 +23,9 @@ pub(crate) fn write(path: &Path, authority: AuthorityId, force: bool) -> Result<
 
 /// Returns whether a text is a certificate of the lab's authority, and nothing else.
 fn is_own_certificate(text: &str) -> bool {
-    let lines: Vec<&str> = text.lines().collect();
-    let ["-----BEGIN CERTIFICATE-----", content @ .., "-----END CERTIFICATE-----"] = &lines[..] else {
-        return false;
-    };
-    let bytes = data_encoding::BASE64.decode(content.concat().as_bytes()).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).contains(AUTHORITY_NAME)
+    let Ok(("CERTIFICATE", bytes)) = pem_rfc7468::decode_vec(text.as_bytes()) else { return false };
+    // The decoder skips text before a certificate, which would be the user's.
+    text.starts_with("-----") && String::from_utf8_lossy(&bytes).contains(AUTHORITY_NAME)
 }
 
 /// Returns what stands for a client's list of authorities: one certificate for its roots, and one for the others.

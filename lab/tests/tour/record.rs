@@ -68,6 +68,9 @@ fn the_certificate_of_an_earlier_run_is_replaced_but_no_other_file() {
     fixture.run(&record).assert_exit(Exit::Network);
     assert_ne!(fixture.read("ca.pem"), first);
 
+    fixture.write("ca.pem", format!("A note.\n{first}"));
+    fixture.run(&record).assert_exit(Exit::Refused);
+
     fixture.write("ca.pem", first.repeat(2));
     fixture.run(&record).assert_exit(Exit::Refused);
 }

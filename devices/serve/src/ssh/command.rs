@@ -27,7 +27,7 @@ impl ExecRequest {
         let mut line = line.trim().to_owned();
         let mut variables = Vec::new();
         for _ in 0..DEPTH {
-            let words = words(&line);
+            let Some(words) = shlex::split(&line) else { break };
             variables.extend(
                 words.iter().take_while(|word| is_prefix(word)).filter(|it| it.contains('=')).cloned(),
             );
@@ -83,32 +83,6 @@ fn name(program: &str) -> &str {
     program.rsplit('/').next().unwrap_or(program)
 }
 
-/// Splits a command line into words, and removes their quotes.
-fn words(line: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word = None::<String>;
-    let mut quote = None;
-    let mut letters = line.chars();
-    while let Some(letter) = letters.next() {
-        match (quote, letter) {
-            (Some(open), letter) if letter == open => quote = None,
-            (None, '\'' | '"') => {
-                quote = Some(letter);
-                word.get_or_insert_default();
-            }
-            // Between double quotes, a backslash stays unless one of these follows.
-            (Some('"'), '\\') if !letters.as_str().starts_with(['$', '`', '"', '\\']) => {
-                word.get_or_insert_default().push(letter);
-            }
-            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
-            (None, letter) if letter.is_whitespace() => words.extend(word.take()),
-            (_, letter) => word.get_or_insert_default().push(letter),
-        }
-    }
-    words.extend(word);
-    words
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -148,6 +122,7 @@ mod tests {
             ("bash -lc 'exec virsh list'", "exec virsh list"),
             ("sh script.sh", "sh script.sh"),
             ("'unclosed", "'unclosed"),
+            ("sh -c 'power off", "sh -c 'power off"),
             ("A=1", "A=1"),
         ] {
             assert_eq!(ExecRequest::parse(line), ExecRequest::Command(command.to_owned()), "{line}");

@@ -1,6 +1,6 @@
 //! Makes the certificate that a played device shows.
 
-use data_encoding::BASE64;
+use pem_rfc7468::{LineEnding, encode_string};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
 /// The whole subject of the certificate.
@@ -16,12 +16,6 @@ pub(super) fn for_hosts(hosts: &[String]) -> anyhow::Result<String> {
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyCertSign];
     let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let certificate = params.self_signed(&key)?;
-    Ok(pem("PRIVATE KEY", &key.serialize_der()) + &pem("CERTIFICATE", certificate.der()))
-}
-
-fn pem(label: &str, bytes: &[u8]) -> String {
-    /// These bytes make the 64 characters of a line of PEM.
-    const LINE_BYTES: usize = 48;
-    let lines: Vec<String> = bytes.chunks(LINE_BYTES).map(|line| BASE64.encode(line)).collect();
-    format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", lines.join("\n"))
+    Ok(encode_string("PRIVATE KEY", LineEnding::LF, &key.serialize_der())?
+        + &encode_string("CERTIFICATE", LineEnding::LF, certificate.der())?)
 }

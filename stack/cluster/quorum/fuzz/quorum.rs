@@ -40,7 +40,7 @@ static SETTINGS: LazyLock<ClientSettings> = LazyLock::new(|| read_settings(CONFI
 
 static CREDENTIALS: LazyLock<TlsCredentials> = LazyLock::new(|| {
     let pem = |label: &str, der: &[u8]| {
-        format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", data_encoding::BASE64.encode(der))
+        pem_rfc7468::encode_string(label, pem_rfc7468::LineEnding::LF, der).unwrap()
     };
     let mut parameters = CertificateParams::default();
     parameters.distinguished_name.push(DnType::CommonName, "Qnetd Server");

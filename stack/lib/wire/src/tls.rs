@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use data_encoding::BASE64;
+use pem_rfc7468::LineEnding;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
     IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
@@ -105,9 +105,8 @@ impl AuthorityId {
     /// # Errors
     /// No certificate can be created.
     pub fn certificate(self) -> io::Result<String> {
-        let code = BASE64.encode(self.issuer().map_err(io::Error::other)?.der());
-        let lines = Vec::from_iter(code.as_bytes().chunks(64).map(String::from_utf8_lossy));
-        Ok(format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n")))
+        let issuer = self.issuer().map_err(io::Error::other)?;
+        pem_rfc7468::encode_string("CERTIFICATE", LineEnding::LF, issuer.der()).map_err(io::Error::other)
     }
 
     fn issuer(self) -> Result<Arc<LabAuthority>, rcgen::Error> {

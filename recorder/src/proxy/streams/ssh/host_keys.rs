@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use data_encoding::{BASE64, BASE64_NOPAD};
+use data_encoding::BASE64_NOPAD;
+use russh::keys::ssh_key::known_hosts::{Entry, Marker};
 use sha2::{Digest, Sha256};
 
 use super::message::SshFields;
@@ -37,13 +38,18 @@ impl KnownHostKeys {
     fn parse(text: &str) -> Self {
         let mut known =
             Self { is_lenient: text.lines().any(|line| line == ClientTrust::LENIENT), ..Self::default() };
-        for line in text.lines().filter(|line| !line.starts_with('#') && !line.starts_with("@cert-authority"))
-        {
-            let Some(key) = line.split_whitespace().nth(2 + usize::from(line.starts_with('@'))) else {
+        for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            let Ok(entry) = line.parse::<Entry>() else {
+                // A damaged key still makes the host known, and matches no key of a device.
+                known.trusted.extend((!line.starts_with('@')).then(Vec::new));
                 continue;
             };
-            let list = if line.starts_with("@revoked") { &mut known.revoked } else { &mut known.trusted };
-            list.push(BASE64.decode(key.as_bytes()).unwrap_or_default());
+            let key = entry.public_key().to_bytes().unwrap_or_default();
+            match entry.marker() {
+                None => known.trusted.push(key),
+                Some(Marker::Revoked) => known.revoked.push(key),
+                Some(Marker::CertAuthority) => {}
+            }
         }
         known
     }
@@ -73,21 +79,26 @@ pub(super) fn describe_changed(key: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use russh::keys::PublicKey;
+    use russh::keys::ssh_key::public::Ed25519PublicKey;
+
     use super::*;
 
     #[test]
     fn only_a_known_key_passes_if_there_is_any() {
-        let lenient = format!("{}\npdu type b2xk", ClientTrust::LENIENT);
+        let keys = [1, 2].map(|byte| PublicKey::from(Ed25519PublicKey([byte; 32])));
+        let [old, new] = keys.each_ref().map(|key| key.to_openssh().unwrap());
+        let hashed = "|1|JfKTdBh7rNbXkVAQCRp4OQoPfmI=|USECr3SWf1JUPsms5AqfD5QfxkM=";
         for (text, verdict) in [
-            ("", HostVerdict::Accept),
-            ("# found\npdu type b2xk\n|1|hashed type bmV3 comment", HostVerdict::Accept),
-            ("pdu type b2xk", HostVerdict::Refuse),
-            ("pdu type damaged!", HostVerdict::Refuse),
-            ("@cert-authority * type b2xk", HostVerdict::Accept),
-            ("pdu type bmV3\n@revoked * type bmV3", HostVerdict::Refuse),
-            (lenient.as_str(), HostVerdict::WithholdPasswords),
+            (String::new(), HostVerdict::Accept),
+            (format!("# found\npdu {old}\r\n{hashed}\t{new} a comment"), HostVerdict::Accept),
+            (format!("pdu {old}"), HostVerdict::Refuse),
+            ("pdu ssh-ed25519 damaged!".to_owned(), HostVerdict::Refuse),
+            (format!("@cert-authority * {old}"), HostVerdict::Accept),
+            (format!("pdu {new}\n@revoked * {new}"), HostVerdict::Refuse),
+            (format!("{}\npdu {old}", ClientTrust::LENIENT), HostVerdict::WithholdPasswords),
         ] {
-            assert_eq!(KnownHostKeys::parse(text).judge(b"new"), verdict, "{text}");
+            assert_eq!(KnownHostKeys::parse(&text).judge(&keys[1].to_bytes().unwrap()), verdict, "{text}");
         }
     }
 }

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use pem_rfc7468::LineEnding;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tempfile::NamedTempFile;
@@ -170,11 +171,9 @@ pub(super) fn verify<'a>(
 
 /// Writes certificates into a temporary file.
 pub(super) fn pem_file(certificates: &[CertificateDer<'_>]) -> io::Result<NamedTempFile> {
-    let sections = certificates.iter().map(|certificate| {
-        let code = data_encoding::BASE64_MIME.encode(certificate);
-        format!("-----BEGIN CERTIFICATE-----\n{code}-----END CERTIFICATE-----\n")
-    });
-    file_with(String::from_iter(sections).as_bytes())
+    let sections =
+        certificates.iter().map(|der| pem_rfc7468::encode_string("CERTIFICATE", LineEnding::LF, der));
+    file_with(sections.collect::<Result<String, _>>().map_err(io::Error::other)?.as_bytes())
 }
 
 pub(super) fn file_with(content: &[u8]) -> io::Result<NamedTempFile> {

@@ -247,7 +247,7 @@ mod tests {
     use crate::qnet::{ChannelError, Message, MessageBody, QnetChannel};
 
     fn pem(label: &str, der: &[u8]) -> String {
-        format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", data_encoding::BASE64.encode(der))
+        pem_rfc7468::encode_string(label, pem_rfc7468::LineEnding::LF, der).unwrap()
     }
 
     fn named(name: &str) -> CertificateParams {
