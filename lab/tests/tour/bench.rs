@@ -8,7 +8,6 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::process::{Output, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
 use fencelab_fabric::bench::{BenchObserver, BenchParts, BenchPlan, BenchSettings, FabricReport};
 use fencelab_fabric::judge::FabricGate;
@@ -232,8 +231,8 @@ fn a_named_transport_that_is_missing_is_no_success() {
 struct StepCounter(Arc<AtomicUsize>);
 
 impl BenchObserver for StepCounter {
-    fn progress(&mut self, _: &str, done: f64, _: Duration) {
-        assert!((0.0..=1.0).contains(&done));
+    fn progress(&mut self, _: &str, step: usize, steps: usize) {
+        assert_eq!((step, steps), (self.0.load(Ordering::Relaxed) + 1, 1000));
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 

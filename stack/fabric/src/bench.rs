@@ -33,7 +33,6 @@ mod tools;
 mod verdict;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use crate::load::OfferedLoad;
 use crate::node_group::NodePlacement;
@@ -63,7 +62,7 @@ pub use subject::PlannedNetwork;
 pub use tools::{MeasuringProgram, ToolComparison, ToolFigures, ToolOutputError, ToolResult};
 pub use verdict::{EstimateDifference, IntervalEstimate, TransportSummary, summarize};
 
-use progress::{BenchStage, ProgressTracker};
+use progress::ProgressTracker;
 use session::BenchSession;
 
 /// The plan of a benchmark: what to measure, where, and how.
@@ -126,9 +125,9 @@ pub struct BenchParts {
 
 /// An observer of the progress of a benchmark.
 pub trait BenchObserver {
-    /// Reports the current step, the fraction of the time that is over (0 to 1), and the expected remaining
-    /// time.
-    fn progress(&mut self, doing: &str, done: f64, left: Duration);
+    /// Reports the current step with its number, and the expected number of all steps. Repeats raise that number, and
+    /// a benchmark ends below it if a transport fails or a search ends early.
+    fn progress(&mut self, doing: &str, step: usize, steps: usize);
 
     /// Reports the first run of the matrix. The rest of the benchmark adds further runs.
     fn first_matrix(&mut self, _report: &FabricReport) {}
@@ -169,13 +168,11 @@ fn measure(
 ) -> Result<(), Error> {
     let parts = plan.parts;
     if plan.has_matrix() {
-        progress.enter(BenchStage::Matrix);
         matrix::measure(plan, 1, report, progress)?;
         report.annotate();
         progress.observer.first_matrix(report);
     }
     if parts.timeout {
-        progress.enter(BenchStage::First);
         timeout::first(&mut BenchSession::start(plan, plan.all_nodes(), report, progress)?)?;
         if plan.is_quick() {
             return Ok(());
@@ -184,7 +181,6 @@ fn measure(
         progress.observer.first_answer(report);
     }
     if plan.has_matrix() {
-        progress.enter(BenchStage::Matrix);
         matrix::measure(plan, plan.matrix_runs().saturating_sub(1), report, progress)?;
         repeats::measure(plan, advisor, RepeatStage::AfterMatrix, report, progress)?;
     }
@@ -207,12 +203,10 @@ fn measure_pair_parts(
     let parts = plan.parts;
     let pair = report.pair_nodes(report.typical_pair.as_ref());
     if parts.pairs && plan.kinds.iter().any(|kind| !kind.is_corosync()) {
-        progress.enter(BenchStage::Pairs);
         let mut session = BenchSession::start(plan, pair.into(), report, progress)?;
         pairs::measure(&mut session)?;
     }
     if parts.one_sided && plan.kinds.contains(&TransportKind::Rc) {
-        progress.enter(BenchStage::OneSided);
         one_sided::measure(&mut BenchSession::start(plan, pair.into(), report, progress)?)?;
     }
     Ok(())
@@ -230,20 +224,16 @@ fn measure_cluster_parts(
     }
     let mut session = BenchSession::start(plan, plan.all_nodes(), report, progress)?;
     if parts.rings {
-        session.progress.enter(BenchStage::Rings);
         rings::measure(&mut session)?;
     }
     if parts.locks {
-        session.progress.enter(BenchStage::Locks);
         locks::measure(&mut session)?;
     }
     for subject in plan.subjects() {
         if parts.timeout {
-            session.progress.enter(BenchStage::Timeout);
             timeout::measure(&mut session, subject)?;
         }
         if parts.detection {
-            session.progress.enter(BenchStage::Detection);
             detection::measure(&mut session, subject)?;
         }
     }

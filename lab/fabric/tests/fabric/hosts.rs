@@ -100,7 +100,7 @@ impl SshHosts {
     fn disturbed_bench(&mut self, disturb: impl FnOnce(&mut Self, Pid)) -> (ProgramOutput, FabricReport) {
         let mut bench = self.bench(ENDLESS).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(bench.stderr.take().unwrap()).lines().map_while(Result::ok);
-        assert!(lines.by_ref().any(|line| line.contains(" left: ") && line.contains("ring")));
+        assert!(lines.by_ref().any(|line| line.starts_with("step ") && line.contains("ring")));
         // Each run has a new socket, so one is over when a second has been seen.
         let mut sockets = BTreeSet::new();
         wait_until("a run is over", || {

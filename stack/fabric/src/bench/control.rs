@@ -1,8 +1,6 @@
 //! Measures the control: the same load over loopback, with all its nodes on one host. It shows what that host can do
 //! at the moment without any link.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 use super::host_pair::PairProbe;
@@ -219,7 +217,7 @@ impl TransportResults {
 struct SilentObserver;
 
 impl BenchObserver for SilentObserver {
-    fn progress(&mut self, _: &str, _: f64, _: Duration) {}
+    fn progress(&mut self, _: &str, _: usize, _: usize) {}
 
     fn first_answer(&mut self, _: &FabricReport) {}
 }

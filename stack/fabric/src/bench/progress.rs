@@ -1,11 +1,7 @@
-//! Tracks the progress of a benchmark, and estimates the remaining time.
-//!
-//! Each stage of each transport has a budget, which is its number of steps times the expected seconds of a step.
-//! Each step that begins is taken from its budget. The estimate is the rest of all budgets, scaled by how long the
-//! spent part has really taken.
+//! Counts the steps of a benchmark, and estimates beforehand how many there are and how long they take.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::report::NodeFailure;
 use super::subject::BenchSubject;
@@ -17,131 +13,17 @@ use crate::transport::TransportKind;
 /// The seconds that it takes to open and link a transport, and to form a ring.
 const LINK_SECONDS: f64 = 0.4;
 
-/// A stage of measuring a transport.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum BenchStage {
-    Matrix,
-    /// The quick search for a token timeout, which gives the first result.
-    First,
-    Pairs,
-    OneSided,
-    Rings,
-    Locks,
-    Timeout,
-    Detection,
-    /// The further runs of open measurements. Only the results tell how many there will be.
-    Repeats,
+/// A number of steps, and their time on an idle machine.
+#[derive(Default)]
+struct PlannedWork {
+    steps: usize,
+    seconds: f64,
 }
 
-/// The expected remaining time of one stage.
-#[derive(Debug)]
-struct StageBudget {
-    subject: BenchSubject,
-    stage: BenchStage,
-    remaining_seconds: f64,
-    step_seconds: f64,
-}
-
-/// The expected remaining times of all stages.
-#[derive(Debug)]
-struct TimeBudgets {
-    all: Vec<StageBudget>,
-    total: f64,
-}
-
-impl TimeBudgets {
-    fn from_plan(plan: &BenchPlan) -> Self {
-        let settings = &plan.settings;
-        let repeat = count(settings.repeat);
-        let parts = plan.parts;
-        let trial_seconds = LINK_SECONDS + rings::WARM_UP_SECONDS + settings.seconds;
-        let mut all = Vec::new();
-        for subject in plan.subjects().into_iter().filter(|subject| plan.may_have(subject.kind)) {
-            let mut add = |stage, steps: f64, step_seconds: f64| {
-                if steps > 0.0 {
-                    all.push(StageBudget {
-                        subject,
-                        stage,
-                        remaining_seconds: steps * step_seconds,
-                        step_seconds,
-                    });
-                }
-            };
-            if plan.has_matrix() && plan.matrix_subjects().contains(&subject) {
-                // Each run has a ping-pong and two streams.
-                let steps = host_pair::rounds(settings.nodes).len() * plan.matrix_runs();
-                add(BenchStage::Matrix, count(steps), LINK_SECONDS + 3.0 * plan.matrix_seconds());
-            }
-            if parts.timeout && plan.waitings.first() == Some(&subject.waiting) {
-                add(BenchStage::First, count(timeout::QUICK_SEARCH.trials()), trial_seconds);
-            }
-            if plan.is_quick() {
-                continue;
-            }
-            if parts.pairs && !subject.kind.is_corosync() {
-                // Each size has a ping-pong and a stream.
-                let steps = repeat * count(settings.sizes.len()) * 2.0;
-                add(BenchStage::Pairs, steps, LINK_SECONDS + settings.seconds / 2.0);
-            }
-            if parts.one_sided && subject.kind == TransportKind::Rc {
-                let steps = repeat * count(settings.sizes.len() * one_sided::tests(plan).len());
-                add(BenchStage::OneSided, steps, LINK_SECONDS + settings.seconds / 2.0);
-            }
-            if parts.rings {
-                let cases = rings::sizes_and_offers(plan);
-                // A recorded load adds its own duration, which is spread over all cases.
-                let spans: f64 = cases.iter().filter_map(|(_, offer)| OfferedLoad::span(offer)).sum();
-                let cases = count(cases.len()).max(1.0);
-                add(BenchStage::Rings, repeat * cases, trial_seconds + spans / cases);
-            }
-            if parts.locks && !subject.kind.is_corosync() {
-                // There is one run with contention and one without.
-                add(BenchStage::Locks, repeat * 2.0, trial_seconds);
-            }
-            if parts.timeout {
-                add(BenchStage::Timeout, count(timeout::FULL_SEARCH.trials()), trial_seconds);
-            }
-            if parts.detection {
-                let token = settings.detection_token_ms / 1e3;
-                add(
-                    BenchStage::Detection,
-                    repeat * count(NodeFailure::ALL.len()),
-                    LINK_SECONDS + 2.5 * token,
-                );
-            }
-        }
-        let total = all.iter().map(|budget| budget.remaining_seconds).sum();
-        Self { all, total }
-    }
-
-    fn remaining_seconds(&self) -> f64 {
-        self.all.iter().map(|budget| budget.remaining_seconds).sum()
-    }
-
-    /// Takes the time of one step from the budget of a stage.
-    fn spend_step(&mut self, subject: BenchSubject, stage: BenchStage) {
-        for budget in self.all.iter_mut().filter(|budget| budget.subject == subject && budget.stage == stage)
-        {
-            budget.remaining_seconds = (budget.remaining_seconds - budget.step_seconds).max(0.0);
-        }
-    }
-
-    fn remove_if(&mut self, is_over: impl Fn(&StageBudget) -> bool) {
-        self.all.retain(|budget| !is_over(budget));
-    }
-
-    /// Estimates the remaining time from the pace so far.
-    fn estimate_remaining(&self, elapsed: f64) -> Duration {
-        /// The number of seconds that must have passed before the pace means anything.
-        const PACE_MIN_SECONDS: f64 = 5.0;
-        let left = self.remaining_seconds();
-        let done = self.total - left;
-        let pace = if elapsed > PACE_MIN_SECONDS && done > PACE_MIN_SECONDS {
-            (elapsed / done).clamp(0.2, 20.0)
-        } else {
-            1.0
-        };
-        Duration::from_secs_f64(left * pace)
+impl PlannedWork {
+    fn add(&mut self, steps: usize, step_seconds: f64) {
+        self.steps += steps;
+        self.seconds += count(steps) * step_seconds;
     }
 }
 
@@ -154,19 +36,85 @@ impl BenchPlan {
     /// Returns how long the benchmark is likely to take on an idle machine.
     #[must_use]
     pub fn expected(&self) -> Duration {
-        TimeBudgets::from_plan(self).estimate_remaining(0.0)
+        Duration::from_secs_f64(self.whole_work().seconds)
     }
 
     /// Returns how long the first result is likely to take, or `None` if there is none before the end.
     #[must_use]
     pub fn expected_first(&self) -> Option<Duration> {
-        let mut budgets = TimeBudgets::from_plan(self);
+        let mut work = PlannedWork::default();
         if self.has_matrix() {
-            budgets.remove_if(|budget| budget.stage != BenchStage::Matrix);
-            return Some(budgets.estimate_remaining(0.0).div_f64(count(self.matrix_runs().max(1))));
+            self.add_matrix(&mut work, 1);
+        } else if self.parts.timeout && !self.is_quick() {
+            self.add_first_search(&mut work);
+        } else {
+            return None;
         }
-        budgets.remove_if(|budget| budget.stage != BenchStage::First);
-        (self.parts.timeout && !self.is_quick()).then(|| budgets.estimate_remaining(0.0))
+        Some(Duration::from_secs_f64(work.seconds))
+    }
+
+    /// Returns all work except for the repeats, whose number depends on the results.
+    fn whole_work(&self) -> PlannedWork {
+        let mut work = PlannedWork::default();
+        if self.has_matrix() {
+            self.add_matrix(&mut work, self.matrix_runs());
+        }
+        if self.parts.timeout {
+            self.add_first_search(&mut work);
+        }
+        for subject in self.likely_subjects().filter(|_| !self.is_quick()) {
+            self.add_parts(&mut work, subject.kind);
+        }
+        work
+    }
+
+    fn add_matrix(&self, work: &mut PlannedWork, runs: usize) {
+        let subjects = self.likely_subjects().filter(|it| self.matrix_subjects().contains(it)).count();
+        // Each run has a ping-pong and two streams.
+        let steps = subjects * host_pair::rounds(self.settings.nodes).len() * runs;
+        work.add(steps, LINK_SECONDS + 3.0 * self.matrix_seconds());
+    }
+
+    fn add_first_search(&self, work: &mut PlannedWork) {
+        let subjects = self.likely_subjects().filter(|it| self.waitings.first() == Some(&it.waiting)).count();
+        work.add(subjects * timeout::QUICK_SEARCH.trials(), self.trial_seconds());
+    }
+
+    fn add_parts(&self, work: &mut PlannedWork, kind: TransportKind) {
+        let (settings, parts, repeat) = (&self.settings, self.parts, self.settings.repeat);
+        let pair_seconds = LINK_SECONDS + settings.seconds / 2.0;
+        if parts.pairs && !kind.is_corosync() {
+            // Each size has a ping-pong and a stream.
+            work.add(repeat * settings.sizes.len() * 2, pair_seconds);
+        }
+        if parts.one_sided && kind == TransportKind::Rc {
+            work.add(repeat * settings.sizes.len() * one_sided::tests(self).len(), pair_seconds);
+        }
+        if parts.rings {
+            // A recorded load adds its own duration.
+            for (_, offer) in &rings::sizes_and_offers(self) {
+                work.add(repeat, self.trial_seconds() + OfferedLoad::span(offer).unwrap_or(0.0));
+            }
+        }
+        if parts.locks && !kind.is_corosync() {
+            // There is one run with contention and one without.
+            work.add(repeat * 2, self.trial_seconds());
+        }
+        if parts.timeout {
+            work.add(timeout::FULL_SEARCH.trials(), self.trial_seconds());
+        }
+        if parts.detection {
+            let token = settings.detection_token_ms / 1e3;
+            work.add(repeat * NodeFailure::ALL.len(), LINK_SECONDS + 2.5 * token);
+        }
+    }
+
+    fn trial_seconds(&self) -> f64 {
+        LINK_SECONDS + rings::WARM_UP_SECONDS + self.settings.seconds
+    }
+
+    fn likely_subjects(&self) -> impl Iterator<Item = BenchSubject> {
+        self.subjects().into_iter().filter(|subject| self.may_have(subject.kind))
     }
 
     /// Returns whether the nodes may have what the transport needs. For other machines that is unknown, so it
@@ -182,9 +130,10 @@ impl BenchPlan {
 /// A tracker that reports each step of a benchmark to its observer.
 pub(super) struct ProgressTracker<'w> {
     pub(super) observer: &'w mut dyn BenchObserver,
-    budgets: TimeBudgets,
-    stage: BenchStage,
-    started: Instant,
+    /// Whether the steps are further runs of open measurements.
+    pub(super) is_repeating: bool,
+    step: usize,
+    steps: usize,
     /// The words that name each network after a transport.
     network_suffixes: Vec<String>,
 }
@@ -193,9 +142,9 @@ impl<'w> ProgressTracker<'w> {
     pub(super) fn new(plan: &BenchPlan, observer: &'w mut dyn BenchObserver) -> Self {
         Self {
             observer,
-            budgets: TimeBudgets::from_plan(plan),
-            stage: BenchStage::First,
-            started: Instant::now(),
+            is_repeating: false,
+            step: 0,
+            steps: plan.whole_work().steps,
             network_suffixes: plan
                 .networks
                 .iter()
@@ -204,88 +153,19 @@ impl<'w> ProgressTracker<'w> {
         }
     }
 
-    /// Starts a stage.
-    pub(super) fn enter(&mut self, stage: BenchStage) {
-        self.stage = stage;
-    }
-
-    /// Sets the budgets for a series of repeats, which has this number of runs for each entry of `subjects`.
-    pub(super) fn expect_repeats(&mut self, subjects: impl Iterator<Item = BenchSubject>, runs: usize) {
-        let (stage, budgets) = (BenchStage::Repeats, &mut self.budgets);
-        budgets.remove_if(|budget| budget.stage == stage);
-        for subject in subjects {
-            let seconds = count(runs) * LINK_SECONDS;
-            budgets.total += seconds;
-            match budgets.all.iter_mut().find(|budget| budget.subject == subject && budget.stage == stage) {
-                Some(budget) => budget.remaining_seconds += seconds,
-                None => budgets.all.push(StageBudget {
-                    subject,
-                    stage,
-                    remaining_seconds: seconds,
-                    step_seconds: LINK_SECONDS,
-                }),
-            }
-        }
-    }
-
     /// Starts the next step of a transport.
     pub(super) fn begin(&mut self, subject: BenchSubject, activity: &str) {
-        let again = if self.stage == BenchStage::Repeats { ", once more" } else { "" };
+        self.step += 1;
+        self.steps = self.step.max(self.steps + usize::from(self.is_repeating));
+        let again = if self.is_repeating { ", once more" } else { "" };
         self.announce(subject, &format!("{activity}{again}"));
-        self.budgets.spend_step(subject, self.stage);
     }
 
-    /// Reports an activity that has no budget.
+    /// Reports an activity that does not count as a step.
     pub(super) fn announce(&mut self, subject: BenchSubject, activity: &str) {
-        let elapsed = self.started.elapsed().as_secs_f64();
-        let rest = self.budgets.estimate_remaining(elapsed);
-        let done = elapsed / (elapsed + rest.as_secs_f64()).max(f64::MIN_POSITIVE);
         let suffix =
             subject.network.and_then(|network| self.network_suffixes.get(network)).map_or("", String::as_str);
-        self.observer.progress(
-            &format!("{}{suffix} ({}): {activity}", subject.kind, subject.waiting.name()),
-            done.min(1.0),
-            rest,
-        );
-    }
-
-    /// Ends the stage of a transport, which may have taken fewer steps than expected.
-    pub(super) fn end_stage(&mut self, subject: BenchSubject) {
-        let stage = self.stage;
-        self.budgets.remove_if(|budget| budget.subject == subject && budget.stage == stage);
-    }
-
-    /// Drops all remaining stages of a transport.
-    pub(super) fn end_transport(&mut self, subject: BenchSubject) {
-        self.budgets.remove_if(|budget| budget.subject == subject);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const fn subject(kind: TransportKind) -> BenchSubject {
-        BenchSubject { kind, waiting: crate::transport::WaitMode::Events, network: None }
-    }
-
-    const UDP: BenchSubject = subject(TransportKind::Udp);
-    const TCP: BenchSubject = subject(TransportKind::Tcp);
-
-    #[test]
-    fn the_rest_follows_the_pace_so_far() {
-        let stage = BenchStage::Rings;
-        let all = [UDP, TCP]
-            .map(|subject| StageBudget { subject, stage, remaining_seconds: 60.0, step_seconds: 10.0 })
-            .into();
-        let mut budgets = TimeBudgets { all, total: 120.0 };
-        assert_eq!(budgets.estimate_remaining(0.0), Duration::from_secs(120));
-        (0..3).for_each(|_| budgets.spend_step(UDP, stage));
-        // Thirty seconds of work took a minute, so the rest also takes twice as long as expected.
-        assert_eq!(budgets.estimate_remaining(60.0), Duration::from_secs(180));
-        budgets.remove_if(|budget| budget.subject == TCP);
-        assert!(budgets.estimate_remaining(60.0) < Duration::from_secs(60));
-        (0..9).for_each(|_| budgets.spend_step(UDP, stage));
-        assert_eq!(budgets.estimate_remaining(99.0), Duration::ZERO);
+        let doing = format!("{}{suffix} ({}): {activity}", subject.kind, subject.waiting.name());
+        self.observer.progress(&doing, self.step, self.steps);
     }
 }

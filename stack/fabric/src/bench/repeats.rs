@@ -6,7 +6,7 @@
 use super::control::ControlRunner;
 use super::host_pair::{PairProbe, rounds};
 use super::load_kind::CaseKey;
-use super::progress::{BenchStage, ProgressTracker};
+use super::progress::ProgressTracker;
 use super::report::{FabricReport, LoadKind, NodeFailure};
 use super::session::BenchSession;
 use super::subject::BenchSubject;
@@ -74,11 +74,10 @@ pub(super) fn measure(
     progress: &mut ProgressTracker<'_>,
 ) -> Result<(), Error> {
     let mut controls = ControlRunner::new(plan);
+    progress.is_repeating = true;
     for number in 0..SERIES_MAX {
         let mut series = RepeatSeries { plan, advisor, stage, number, repeated_rounds: Vec::new() };
         let open = advisor.open_measurements(report, stage, number);
-        progress.enter(BenchStage::Repeats);
-        progress.expect_repeats(open.iter().map(|it| it.subject), SERIES_RUNS);
         controls.begin_series();
 
         for measurement in &open {
@@ -92,6 +91,7 @@ pub(super) fn measure(
             }
         }
     }
+    progress.is_repeating = false;
     Ok(())
 }
 

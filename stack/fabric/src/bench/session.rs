@@ -63,7 +63,6 @@ impl<'a, 'b> BenchSession<'a, 'b> {
             results.troubles.push(format!("between {hosts}: nothing gets through"));
         }
         if dead.is_some() || results.unavailable.is_some() || results.troubles.len() >= FAILURES_MAX {
-            self.progress.end_transport(subject);
             return Ok(None);
         }
         self.progress.begin(subject, activity);

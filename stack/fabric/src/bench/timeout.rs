@@ -92,7 +92,6 @@ fn find(
     {
         results.timeout = Some(found.with_interval(results.timeout.as_ref()));
     }
-    session.progress.end_stage(subject);
     ended.map(|_| ())
 }
 

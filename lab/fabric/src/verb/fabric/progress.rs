@@ -35,8 +35,8 @@ impl<'a> FabricProgress<'a> {
             duration(plan.expected())
         );
         let bar = std::io::stderr().is_terminal().then(|| {
-            let bar = ProgressBar::new(1000);
-            if let Ok(style) = ProgressStyle::with_template("[{bar:20}] {percent:>3}% {wide_msg}") {
+            let bar = ProgressBar::no_length();
+            if let Ok(style) = ProgressStyle::with_template("[{bar:20}] {elapsed}, {wide_msg}") {
                 bar.set_style(style.progress_chars("=> "));
             }
             bar
@@ -71,15 +71,15 @@ impl<'a> FabricProgress<'a> {
 }
 
 impl BenchObserver for FabricProgress<'_> {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a part of a thousand")]
-    fn progress(&mut self, doing: &str, done: f64, left: Duration) {
-        let words = format!("{} left: {doing}", duration(left));
+    fn progress(&mut self, doing: &str, step: usize, steps: usize) {
+        let words = format!("step {step} of about {steps}: {doing}");
         if let Some(bar) = &self.bar {
-            bar.set_position((done * 1000.0) as u64);
+            bar.set_length(steps as u64);
+            bar.set_position(step as u64);
             bar.set_message(words);
         } else if self.last.is_none_or(|last| last.elapsed() >= LINE_INTERVAL) {
             self.last = Some(Instant::now());
-            eprintln!("{:3.0} %, {words}", done * 100.0);
+            eprintln!("{words}");
         }
     }
 
