@@ -4,7 +4,6 @@ mod build;
 mod dependency_direction;
 mod import_circles;
 mod imports;
-mod limits;
 mod manual;
 mod suites_layers;
 mod workspace;
