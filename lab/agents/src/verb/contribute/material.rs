@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_base::encoding;
+use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
 use fencelab_recorder::anonymize::{CleanDocuments, RecordedDocument};
 use fencelab_transcript::Transcript;
