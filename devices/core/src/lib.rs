@@ -31,6 +31,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod answer_tree;
 mod basis;
 pub mod classifier;
 pub mod corpus;

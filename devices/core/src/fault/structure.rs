@@ -1,10 +1,7 @@
 //! The fault `restructure`: its arguments, and the rewriting of answers that are text.
 
 mod claims;
-mod json;
 mod rewrite;
-mod tree;
-mod xml;
 
 use std::fmt::{self, Write as _};
 

@@ -3,8 +3,8 @@
 //! Only a template knows which of its words are about which plug. So each state that an answer reports comes with the text that
 //! the answer would have for the opposite state, and the two are compared.
 
-use super::tree::{Node, slice};
 use super::{AnswerPart, StructureChange, restructured};
+use crate::answer_tree::{Node, slice};
 use crate::plant::Power;
 
 /// The content of an answer, with what it says about power.

@@ -5,8 +5,8 @@
 
 use std::ops::Range;
 
-use super::tree::{Node, NodeKind, slice};
 use super::{AnswerPart, StructureChange};
+use crate::answer_tree::{Node, NodeKind, slice};
 
 /// The number that stands for a text. Small numbers are often codes for on and off.
 pub(crate) const ODD_NUMBER: i16 = 9999;
@@ -125,8 +125,7 @@ impl Rewriter<'_> {
 
     /// Returns the text of a part with another value. Its key, tags or line end stay.
     fn with_value(&self, node: &Node, value: &str) -> String {
-        // An element such as `<a/>` has no place for content.
-        if node.kind == NodeKind::Element && node.value.end == node.whole.end {
+        if node.is_empty_tag() {
             return self.part(&node.whole).to_owned();
         }
         let before = self.part(&(node.whole.start..node.value.start));

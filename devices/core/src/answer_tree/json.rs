@@ -2,15 +2,23 @@
 
 use serde::de::IgnoredAny;
 
-use super::tree::{DEPTH_LIMIT, Node, NodeKind};
+use super::{Node, NodeKind, Strictness};
 
-/// Returns the tree of a text that is one object or one list.
-pub(super) fn parse(text: &str) -> Option<Node> {
-    if !text.trim_start().starts_with(['{', '[']) {
-        return None;
+impl Node {
+    /// Returns the tree of a text that is one object, one list or one string.
+    #[must_use]
+    pub fn from_json(text: &str, strictness: Strictness) -> Option<Self> {
+        let json = text.trim_start_matches('\u{feff}');
+        let is_valid = match strictness {
+            Strictness::Strict => serde_json::from_str::<serde_json::Value>(json).is_ok(),
+            // This does not check the ranges of numbers, nor the pairs of surrogates.
+            Strictness::Lenient => serde_json::from_str::<IgnoredAny>(json).is_ok(),
+        };
+        if !is_valid {
+            return None;
+        }
+        value(text, text.find(['{', '[', '"'])?, strictness.depth_limit())
     }
-    serde_json::from_str::<IgnoredAny>(text).ok()?;
-    value(text, next_token(text, 0)?, 0)
 }
 
 /// Skips white space and separators. The text is known to be valid, so their places need no check.
@@ -19,10 +27,7 @@ fn next_token(text: &str, from: usize) -> Option<usize> {
 }
 
 /// Reads the value that begins at the offset `start`, with all that it contains.
-fn value(text: &str, start: usize, depth: usize) -> Option<Node> {
-    if depth >= DEPTH_LIMIT {
-        return None;
-    }
+fn value(text: &str, start: usize, levels_left: usize) -> Option<Node> {
     let rest = text.get(start..)?;
     let scalar = |length: usize| Node::new(NodeKind::Scalar, start..start + length, start..start + length);
     let kind = match rest.chars().next()? {
@@ -34,13 +39,15 @@ fn value(text: &str, start: usize, depth: usize) -> Option<Node> {
     let mut children = Vec::new();
     let mut at = next_token(text, start + 1)?;
     while !text.get(at..)?.starts_with(['}', ']']) {
-        let mut child = value(text, at, depth + 1)?;
+        let levels_left = levels_left.checked_sub(1)?;
+        let mut child = value(text, at, levels_left)?;
         if kind == NodeKind::Object {
             // In an object, what has just been read is the key. The child reaches from there to the end of
             // the value.
             let name = serde_json::from_str(text.get(child.whole.clone())?).ok();
-            let member = value(text, next_token(text, child.whole.end)?, depth + 1)?;
-            child = Node { name, whole: at..member.whole.end, ..member };
+            let member = value(text, next_token(text, child.whole.end)?, levels_left)?;
+            let written_name = at + 1..child.whole.end - 1;
+            child = Node { name, written_name, whole: at..member.whole.end, ..member };
         }
         at = next_token(text, child.whole.end)?;
         children.push(child);
