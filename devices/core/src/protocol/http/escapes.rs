@@ -38,29 +38,7 @@ fn from_percent(value: &str) -> Option<String> {
 
 /// Decodes the references of XML. Returns `None` if an ampersand does not begin one.
 pub(crate) fn from_xml(value: &str) -> Option<String> {
-    let mut parts = value.split('&');
-    let mut text = parts.next()?.to_owned();
-    for part in parts {
-        let (name, rest) = part.split_once(';')?;
-        text.push(referenced_character(name)?);
-        text.push_str(rest);
-    }
-    Some(text)
-}
-
-fn referenced_character(name: &str) -> Option<char> {
-    match name {
-        "lt" => Some('<'),
-        "gt" => Some('>'),
-        "amp" => Some('&'),
-        "quot" => Some('"'),
-        "apos" => Some('\''),
-        _ => {
-            let number = name.strip_prefix('#')?;
-            let (digits, radix) = number.strip_prefix('x').map_or((number, 10), |digits| (digits, 16));
-            char::from_u32(u32::from_str_radix(digits, radix).ok()?)
-        }
-    }
+    quick_xml::escape::unescape(value).ok().map(String::from)
 }
 
 #[cfg(test)]
