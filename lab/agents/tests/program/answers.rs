@@ -1,13 +1,13 @@
 //! The headline, the exit code and the reports of each verb that judges give one answer, whichever reports are chosen.
 //!
-//! The rows of `ocf` are in the target `peers`, and those of `drill` in `scenarios`.
+//! The rows of `ocf` are in the target `cluster`, and those of `drill` in `scenarios`.
 
 use serde_json::Value;
 
-use crate::fixture::Fixture;
 use crate::fixture::agents::FIX;
 use crate::fixture::answers::{Answer, FAILED, PASSED, UNDECIDED, assert_agrees, last_headline};
-use crate::{check, replay_folder, verify};
+use crate::fixture::{Fixture, cibs};
+use crate::{replay_folder, verify};
 
 /// Each row makes a fixture, and has the commands that give each answer there.
 type Row = (fn() -> Fixture, &'static [(&'static str, Answer)]);
@@ -66,9 +66,9 @@ const TABLE: [Row; 9] = [
             ("bench fabric --report interrupted.json --baseline before.json", UNDECIDED),
         ],
     ),
-    (check::with_cluster, &[("check --no-rehearsal cib.xml", PASSED)]),
-    (check::with_shared_plug, &[("check --no-rehearsal cib.xml", FAILED)]),
-    (check::with_unknown_agent, &[("check --no-rehearsal cib.xml", UNDECIDED)]),
+    (cibs::with_cluster, &[("check --no-rehearsal cib.xml", PASSED)]),
+    (cibs::with_shared_plug, &[("check --no-rehearsal cib.xml", FAILED)]),
+    (cibs::with_unknown_agent, &[("check --no-rehearsal cib.xml", UNDECIDED)]),
     (
         with_quorum,
         &[

@@ -3,33 +3,10 @@
 use insta::assert_snapshot;
 use serde_json::Value;
 
+use crate::fixture::cibs::{CIB, with_cluster, with_shared_plug, with_unknown_agent};
 use crate::fixture::{Exit, Fixture};
 
-/// The example of the manual, with plugins of cluster-glue. Their metadata is always from the built-in
-/// tables, so without a rehearsal it does not matter which agents are installed.
-const CIB: &str = include_str!("../../../tests/stored/cib-with-plugins.xml");
-
 const DISABLE_FENCING: &str = "# pcs property set stonith-enabled=false\n";
-
-pub(crate) fn with_cluster() -> Fixture {
-    let fixture = Fixture::new();
-    fixture.write("cib.xml", CIB);
-    fixture
-}
-
-pub(crate) fn with_shared_plug() -> Fixture {
-    let fixture = with_cluster();
-    fixture.edit("cib.xml", "192.0.2.102", "192.0.2.101");
-    fixture
-}
-
-pub(crate) fn with_unknown_agent() -> Fixture {
-    let fixture = with_cluster();
-    fixture.edit("cib.xml", "external/ipmi", "fence_unheard_of");
-    fixture.edit("cib.xml", "apcmaster", "fence_unheard_of");
-    fixture.edit("cib.xml", "hostname", "pcmk_host_list");
-    fixture
-}
 
 #[test]
 fn a_sound_cluster_passes() {

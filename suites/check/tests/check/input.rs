@@ -282,6 +282,7 @@ fn a_setting_of_sbd_with_an_invalid_byte_is_not_understood() {
 
     let input = CheckInput::read(&[&settings[..], FORMS[2].as_bytes()].concat()[..]).unwrap();
 
-    let [unread] = &input.gaps.unread[..] else { panic!("{:?}", input.gaps.unread) };
-    assert!(unread.starts_with("line 3 of") && unread.contains("not valid UTF-8"), "{unread}");
+    let gaps = format!("{:?}", input.gaps);
+    assert!(gaps.contains(r#"unread: ["line 3 of"#), "{gaps}");
+    assert_eq!(gaps.matches("not valid UTF-8").count(), 1, "{gaps}");
 }
