@@ -28,18 +28,20 @@ pub mod names;
 mod ordinary;
 mod prefix_map;
 mod review;
+mod secret;
 pub mod settings;
 pub mod terms;
 pub mod unknown;
 mod websocket;
 
-pub use known::{KnownSecrets, SHORTEST, Secret};
+pub use known::KnownSecrets;
 pub use login_forms::password_forms;
 pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply};
 pub use masked_text::fits_masks;
 pub use ordinary::is_order_word;
 pub use prefix_map::PrefixMap;
 pub use review::MaskingReview;
+pub use secret::{SHORTEST, Secret};
 
 /// Returns the position of the first `needle` at or after `from`.
 fn find(text: &[u8], from: usize, needle: &[u8]) -> Option<usize> {

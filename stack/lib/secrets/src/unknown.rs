@@ -121,6 +121,13 @@ impl HarmlessWords {
             }
         }
 
+        // Nothing follows the signs of equality at the end of an argument, so they are no assignment. base64 has them as padding.
+        if let Some(last) = found.last_mut()
+            && text.get(last.end..whole.end).is_some_and(|rest| rest.iter().all(|byte| *byte == b'='))
+        {
+            last.end = whole.end;
+        }
+
         // Between quotes, the signs at both ends belong to the value.
         let are_signs = |part: Option<&[u8]>| part.is_some_and(|it| it.iter().all(u8::is_ascii_punctuation));
         for value in found.iter_mut().filter(|_| whole.start > 0) {

@@ -97,3 +97,9 @@ fn the_signs_at_the_ends_of_a_quoted_value_belong_to_it() {
     assert_eq!(unknown("set -c 'klJUlt7:' off", &[]), ["klJUlt7:"]);
     assert_eq!(unknown("set -c ':PV0mpx3,' off", &[]), [":PV0mpx3,"]);
 }
+
+#[test]
+fn signs_of_equality_at_the_end_belong_to_the_value() {
+    assert_eq!(unknown("env SECRET=Kq7xw2LvbN4= poweroff", &[]), ["Kq7xw2LvbN4="]);
+    assert_eq!(unknown("login Kq7xw2LvbN4Zr8==\r", &[]), ["Kq7xw2LvbN4Zr8=="]);
+}
