@@ -275,6 +275,11 @@ pub trait Face: Debug + Send {
         false
     }
 
+    /// Returns whether SSH offers the method keyboard-interactive, for which clients show another prompt than for a password.
+    fn offers_interactive_login(&self) -> bool {
+        true
+    }
+
     /// Returns whether the next input on this stream is a password.
     fn awaits_secret(&self, _peer: SocketAddr) -> bool {
         false

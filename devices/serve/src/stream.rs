@@ -97,6 +97,10 @@ impl StreamPump {
         self.device.lock().prompts_for_login(self.face)
     }
 
+    pub(super) fn offers_interactive_login(&self) -> bool {
+        self.device.lock().offers_interactive_login(self.face)
+    }
+
     /// Returns whether a user may open a session with this password.
     pub(super) fn admits(&self, peer: SocketAddr, user: &str, password: &str) -> bool {
         let login = ClientAction::LogIn { user: user.to_owned(), password: password.to_owned() };

@@ -155,6 +155,12 @@ impl Device {
         self.faces.get(face).is_some_and(|face| face.prompts_for_login())
     }
 
+    /// Returns whether an endpoint for SSH offers the method keyboard-interactive besides passwords.
+    #[must_use]
+    pub fn offers_interactive_login(&self, face: usize) -> bool {
+        self.faces.get(face).is_some_and(|face| face.offers_interactive_login())
+    }
+
     /// Sets the settings of the client's end of a serial line. `None` means the same as the device's.
     pub fn set_client_line(&mut self, face: usize, line: Option<serial::Line>) {
         if let Some(wire) = self.wires.get_mut(face).and_then(Option::as_mut) {

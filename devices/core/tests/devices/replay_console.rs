@@ -346,6 +346,23 @@ fn a_last_line_may_be_missing_only_if_it_has_ended_the_session() {
     }
 }
 
+/// The password in the dialogue may be that of sudo, so only the opening shows how the client has logged in.
+#[test]
+fn ssh_asks_for_the_password_as_it_did_in_the_recording() {
+    for (method, is_asked_by_ssh, is_interactive) in
+        [("none", false, true), ("password", true, false), ("keyboard-interactive", true, true)]
+    {
+        let opening = format!(r#""open":{{"user":"apc","auth":"{method}"}}"#);
+        let text = RECORDED.replace("PROTOCOL", "ssh").replace(r#""open":{}"#, &opening);
+        let spec = DeviceSpec::from_transcript(Transcript::parse("recorded.jsonl", &text).unwrap()).unwrap();
+
+        let device = Device::new(spec, &Credentials::default(), 9);
+
+        assert_eq!(device.prompts_for_login(0), !is_asked_by_ssh, "{method}");
+        assert_eq!(device.offers_interactive_login(0), is_interactive, "{method}");
+    }
+}
+
 #[test]
 fn over_ssh_the_lab_s_login_is_asked_for() {
     let text = RECORDED.replace("PROTOCOL", "ssh").replace(r#""open":{}"#, r#""open":{"user":"apc"}"#);

@@ -78,7 +78,11 @@ impl SshClient {
     fn reject(&self) -> Auth {
         // The library sleeps before it sends a rejection.
         self.pump.device.clock.hold_for_real_timers();
-        Auth::Reject { proceed_with_methods: Some(methods(self.key_login.as_ref())), partial_success: false }
+        let offered = match &self.key_login {
+            None if !self.pump.offers_interactive_login() => MethodSet::from(&[MethodKind::Password][..]),
+            login => methods(login.as_ref()),
+        };
+        Auth::Reject { proceed_with_methods: Some(offered), partial_success: false }
     }
 
     /// Checks a password that the client has sent.

@@ -30,7 +30,7 @@ use fencelab_secrets::SecretMasker;
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use self::answers::has_ended;
-use self::script::{ConsoleRecording, ConsoleScript};
+use self::script::{ConsoleRecording, ConsoleScript, SshPasswordMethod};
 use self::steps::{ConsoleStep, steps};
 use self::talk::ReplayConnection;
 use crate::credentials::Credentials;
@@ -224,6 +224,11 @@ impl Face for ConsolePlayer {
     fn prompts_for_login(&self) -> bool {
         self.carrier != ConsoleCarrier::Ssh
             || self.script.sessions.iter().any(ConsoleRecording::prompted_for_login)
+    }
+
+    fn offers_interactive_login(&self) -> bool {
+        let has = |method| self.script.sessions.iter().any(|session| session.password_method == Some(method));
+        has(SshPasswordMethod::KeyboardInteractive) || !has(SshPasswordMethod::Password)
     }
 
     fn admits(

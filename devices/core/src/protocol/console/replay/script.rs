@@ -33,12 +33,30 @@ pub struct ConsoleScript {
     names_users: bool,
 }
 
+/// How a client has given its password to SSH itself.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum SshPasswordMethod {
+    Password,
+    KeyboardInteractive,
+}
+
+impl SshPasswordMethod {
+    fn from_name(name: &str) -> Option<Self> {
+        match name {
+            "password" => Some(Self::Password),
+            "keyboard-interactive" => Some(Self::KeyboardInteractive),
+            _ => None,
+        }
+    }
+}
+
 /// A recorded console session: the client's keystrokes and the device's output.
 #[derive(Debug, Default)]
 pub struct ConsoleRecording {
     number: u32,
     /// The user that the carrier authenticated, if it does so.
     pub user: Option<String>,
+    pub(super) password_method: Option<SshPasswordMethod>,
     /// The command that the client has given to SSH in place of a shell.
     pub(super) command: Option<String>,
     /// The exit status of that command.
@@ -212,6 +230,10 @@ impl ConsoleScript {
         self.sessions.push(ConsoleRecording {
             number: event.session,
             user,
+            password_method: details
+                .get("auth")
+                .and_then(Value::as_str)
+                .and_then(SshPasswordMethod::from_name),
             command: details.get("command").and_then(Value::as_str).map(str::to_owned),
             settings: details.get("line").and_then(|settings| settings.as_str()?.parse().ok()),
             keys: self.keys,
@@ -407,11 +429,11 @@ impl ConsoleRecording {
     }
 
     /// Returns whether the device prompted for the login itself, which shows as a secret in one of the first
-    /// two lines.
+    /// two lines. If SSH has asked for a password already, that secret belongs to another prompt, such as that of sudo.
     pub(super) fn prompted_for_login(&self) -> bool {
         let lines_before =
             |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == ReplayKey::Enter).count();
-        self.secrets().next().is_some_and(|at| lines_before(at) < 2)
+        self.password_method.is_none() && self.secrets().next().is_some_and(|at| lines_before(at) < 2)
     }
 
     /// Returns the secret with which the client logged in: the last one, if the client sent anything after
