@@ -134,7 +134,7 @@ impl ProductArgs {
         let tests = ProductTests::find(self.product)?;
         let target = self.target.as_deref();
         let selection = tests.selection(target)?;
-        let build = SharedBuild::new(self.product.parts().iter().copied());
+        let build = SharedBuild::new(self.product.parts().iter().copied()).with_all_features();
         build.needs().confirm(self.yes)?;
         build.needs().install()?;
         build.compile_programs("build")?;

@@ -17,11 +17,19 @@ use crate::{peers, python, tools};
 /// rebuild most crates.
 pub(crate) struct SharedBuild {
     parts: BTreeSet<CiPart>,
+    features: BTreeSet<CargoFeature>,
 }
 
 impl SharedBuild {
     pub(crate) fn new(parts: impl IntoIterator<Item = CiPart>) -> Self {
-        Self { parts: parts.into_iter().collect() }
+        let parts = BTreeSet::from_iter(parts);
+        let features = parts.iter().flat_map(|part| part.features()).copied().collect();
+        Self { parts, features }
+    }
+
+    /// Turns on every feature, as a whole run of CI does. Runs of different parts then share one build.
+    pub(crate) fn with_all_features(self) -> Self {
+        Self { features: CargoFeature::ALL.iter().copied().collect(), ..self }
     }
 
     pub(crate) fn has(&self, part: CiPart) -> bool {
@@ -29,16 +37,14 @@ impl SharedBuild {
     }
 
     pub(crate) fn needs(&self) -> Prerequisites {
-        self.parts.iter().map(|part| part.needs()).fold(Prerequisites::default(), Prerequisites::and)
-    }
-
-    fn features(&self) -> BTreeSet<CargoFeature> {
-        self.parts.iter().flat_map(|part| part.features()).copied().collect()
+        let libraries = self.features.iter().flat_map(|feature| feature.libraries()).copied().collect();
+        let of_features = Prerequisites { libraries, ..Prerequisites::default() };
+        self.parts.iter().map(|part| part.needs()).fold(of_features, Prerequisites::and)
     }
 
     /// Returns the options of cargo that every command on this build needs.
     pub(crate) fn options(&self) -> Vec<&'static str> {
-        self.features().into_iter().map(CargoFeature::option).chain(["--locked", OPTIMIZED]).collect()
+        self.features.iter().copied().map(CargoFeature::option).chain(["--locked", OPTIMIZED]).collect()
     }
 
     /// Builds and lints the programs and the tests. Tests of one crate start the programs of another.
