@@ -16,11 +16,11 @@ const SERIAL: usize = 2;
 /// A client has sent all its lines at once, and the device has taken a moment to answer.
 const PASTED: &str = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"PDU"},"link":{"protocol":"PROTOCOL","transport":"tcp"}}
 {"t":0.0,"s":1,"open":{}}
-{"t":0.0,"s":1,"from":"agent","text":"lab\n********\noff 3\n"}
+{"t":0.0,"s":1,"from":"agent","text":"unlock\noff 3\n"}
 {"t":0.05,"s":1,"from":"device","text":"3 is off\r\n> "}
 {"t":0.05,"s":1,"close":"agent"}
 "#;
-const PASTED_LINES: &[u8] = b"lab\nfencelab\noff 3\n";
+const PASTED_LINES: &[u8] = b"unlock\noff 3\n";
 
 async fn connect_to_replay(protocol: &str) -> (BoundEndpoint, TcpStream) {
     let transcript = Transcript::parse("pasted.jsonl", &PASTED.replace("PROTOCOL", protocol)).unwrap();

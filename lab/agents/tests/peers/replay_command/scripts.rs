@@ -80,7 +80,7 @@ fn a_job_that_has_begun_goes_on_although_it_cannot_be_read() {
     assert!(fixture.read("off.jsonl").contains("\"incomplete\":true"));
     shell(&fixture, "fencelab replay off.jsonl -- bash script")
         .assert_exit(Exit::Untested)
-        .assert_prints("the recording lacks them");
+        .assert_prints("could not decrypt the requests");
 }
 
 #[test]
