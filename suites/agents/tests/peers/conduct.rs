@@ -93,3 +93,20 @@ fn the_limit_of_the_metadata_is_not_outlasted() {
     assert_finds(&report, BreachClass::Hang, "1.0 s that its metadata states");
     assert_holds(&replay("", Property::MeetsDeadline, "", None));
 }
+
+/// cargo exempts our tests from that rule, so this test starts itself again as any other program would run.
+#[test]
+fn a_program_that_cannot_make_a_sandbox_gets_no_pass() {
+    const EXEMPTION: &str = "FENCELAB_OWN_TESTS";
+    if std::env::var_os(EXEMPTION).is_some() {
+        let mut again = std::process::Command::new(std::env::current_exe().unwrap());
+        again.args(["--exact", "conduct::a_program_that_cannot_make_a_sandbox_gets_no_pass"]);
+        let ran = fencelab_peers::run(again.env_remove(EXEMPTION));
+        return assert!(ran.text().contains("1 passed"), "{}", ran.text());
+    }
+
+    let report = run_plan(&plan("none"), &mut |_| {});
+
+    assert!(!report.holds());
+    assert!(format!("{report:?}").contains("run_helper"), "{report:?}");
+}
