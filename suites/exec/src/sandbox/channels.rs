@@ -48,10 +48,11 @@ fn find(own_folder: &Path) -> BTreeSet<PathBuf> {
     let mut found = BTreeSet::new();
     let mut search = |folder: &Path, limit: usize| {
         walk(folder, limit, |entry| {
-            if entry.file_type().is_ok_and(is_channel) {
+            let Ok(kind) = entry.file_type() else { return false };
+            if is_channel(kind) {
                 found.insert(entry.path());
             }
-            entry.path() != own_folder
+            kind.is_dir() && entry.path() != own_folder
         });
     };
 
