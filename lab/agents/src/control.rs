@@ -10,10 +10,11 @@ mod routes;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fencelab_common::exit::{ExitKind, VerbError};
+use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_hardware::StateStore;
 use fencelab_hardware::inventory::LabNode;
 use fencelab_hardware::machine::MachineHandle;
@@ -22,6 +23,7 @@ use fencelab_serve::DeviceHandle;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
+use tokio::sync::SetOnce;
 use tokio::task::JoinHandle;
 
 pub(crate) use address::ControlAddress;
@@ -42,8 +44,21 @@ pub(crate) struct EmulatedDevice {
     pub(crate) shared: DeviceHandle,
     /// The protocol and the address of each endpoint.
     pub(crate) faces: Vec<(String, ListenLocation)>,
-    /// Whether it was ever given faults. Only then can it have orders for a neighbouring device.
-    pub(crate) faulty: AtomicBool,
+    /// Whether it was ever given the fault `wrong-plug`. Only then can it have orders for a neighbouring device.
+    pub(crate) may_misdirect: AtomicBool,
+    /// This is set as soon as any of the devices may misdirect an order.
+    pub(crate) any_may_misdirect: Arc<SetOnce<()>>,
+}
+
+impl EmulatedDevice {
+    /// Takes note of the faults that the device is about to get.
+    pub(crate) fn note_faults<'a>(&self, faults: impl IntoIterator<Item = &'a Fault>) {
+        if faults.into_iter().any(|fault| fault.kind == FaultKind::WrongPlug) {
+            self.may_misdirect.store(true, Ordering::Relaxed);
+            // It may be set already.
+            let _ = self.any_may_misdirect.set(());
+        }
+    }
 }
 
 /// The devices, machines and nodes that the control interface reports on.

@@ -2,7 +2,6 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use fencelab_devices::Fault;
 use fencelab_devices::Power;
@@ -197,7 +196,7 @@ impl RouteRequest<'_> {
                 self.require_method(&[Method::GET, Method::PUT, Method::DELETE])?;
                 if *self.method == Method::PUT {
                     let faults = self.faults(body)?;
-                    emulated.faulty.store(true, Ordering::Relaxed);
+                    emulated.note_faults(&faults);
                     shared.with(|device, _| device.set_faults(faults));
                 } else if *self.method == Method::DELETE {
                     shared.with(|device, _| device.clear_faults());

@@ -348,9 +348,7 @@ async fn serve(
         None => None,
     };
     let announcement = announcement::ready(emulated, control, args.share_port, &sockets);
-    // Only faults send anything to a neighbour, and only the control interface brings faults later.
-    let may_affect_neighbours = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
-    let upkeep = keep_up(recorder.as_mut(), may_affect_neighbours.then_some(emulated.as_slice()));
+    let upkeep = keep_up(recorder.as_mut(), if emulated.len() > 1 { emulated } else { &[] });
 
     let ended = if let Some(device) = emulated.first().filter(|_| args.has_command()) {
         // Standard output belongs to the command.
@@ -381,12 +379,11 @@ async fn serve(
 }
 
 /// Writes the recording, and passes commands between neighbours. It ends only with an error.
-async fn keep_up(
-    mut recorder: Option<&mut EmulationRecorder>,
-    neighbours: Option<&[EmulatedDevice]>,
-) -> VerbError {
-    if recorder.is_none() && neighbours.is_none() {
-        return std::future::pending().await;
+async fn keep_up(mut recorder: Option<&mut EmulationRecorder>, neighbours: &[EmulatedDevice]) -> VerbError {
+    // Each poll costs a jump of a virtual clock, so none is made before there can be work.
+    if recorder.is_none() {
+        let Some(device) = neighbours.first() else { return std::future::pending().await };
+        device.any_may_misdirect.wait().await;
     }
     let mut poll = tokio::time::interval(POLL_INTERVAL);
     loop {
@@ -394,7 +391,7 @@ async fn keep_up(
         if let Some(Err(error)) = recorder.as_mut().map(|recorder| recorder.write()) {
             return error;
         }
-        pass_to_neighbours(neighbours.unwrap_or_default());
+        pass_to_neighbours(neighbours);
     }
 }
 
@@ -425,7 +422,7 @@ fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
 /// Passes on the orders that a `wrong-plug` fault of a device with one plug sends to the next device.
 fn pass_to_neighbours(emulated: &[EmulatedDevice]) {
     let pairs = emulated.iter().zip(emulated.iter().cycle().skip(1));
-    for (device, next) in pairs.filter(|(device, _)| device.faulty.load(Ordering::Relaxed)) {
+    for (device, next) in pairs.filter(|(device, _)| device.may_misdirect.load(Ordering::Relaxed)) {
         for command in device.shared.with(|device, _| device.take_neighbour_commands()) {
             next.shared.with(|device, _| device.apply_neighbour_command(&command));
         }

@@ -53,6 +53,7 @@ pub(super) fn start(
 
     let mut sockets = OpenEndpoints::default();
     let mut emulated = Vec::new();
+    let any_may_misdirect = Arc::default();
     // With `--share-port`, one socket takes all devices and serves the same endpoint of each.
     let (handles, shared_face_index) = match args.share_port {
         Some(share_port) => {
@@ -101,8 +102,15 @@ pub(super) fn start(
             }
             faces.push((face_spec.protocol().to_owned(), place));
         }
-        let faulty = AtomicBool::new(!args.fault.is_empty());
-        emulated.push(EmulatedDevice { id: spec.id.clone(), shared: handle, faces, faulty });
+        let device = EmulatedDevice {
+            id: spec.id.clone(),
+            shared: handle,
+            faces,
+            may_misdirect: AtomicBool::new(false),
+            any_may_misdirect: Arc::clone(&any_may_misdirect),
+        };
+        device.note_faults(args.fault.iter().flat_map(|faults| &faults.0));
+        emulated.push(device);
     }
     Ok((sockets, emulated))
 }
