@@ -6,7 +6,6 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::OnceLock;
 use std::time::Instant;
 
 use tempfile::TempDir;
@@ -41,11 +40,14 @@ impl Sshd {
         let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .and_then(|listener| listener.local_addr())
             .expect("loopback has a free port");
+        // With another home, a login does not run the user's .bashrc, which may be slow or print something.
         let configuration = format!(
             "ListenAddress {address}\nHostKey {}\nAuthorizedKeysFile {}\nStrictModes no\nPidFile none\nUsePAM no\n\
-             PasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nPrintMotd no\nPrintLastLog no\n{lines}\n",
+             PasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nPrintMotd no\nPrintLastLog no\n{lines}\n\
+             SetEnv HOME={}\n",
             path("host").display(),
             path("key.pub").display(),
+            folder.path().display(),
         );
         fs::write(path("sshd_config"), configuration).expect("sshd_config is written");
         // As root, sshd needs this folder, which exists only if its service has run.
@@ -134,12 +136,11 @@ impl Drop for Sshd {
     }
 }
 
-/// Writes the host key. Making an RSA key often takes longer than the test, so all servers of a process share a small one.
+/// Writes the host key. Making an RSA key often takes longer than the test, so all servers of a run share a small one.
 fn host_key(path: &Path) {
-    static KEY: OnceLock<Vec<u8>> = OnceLock::new();
-    let key = KEY.get_or_init(|| {
+    let key = crate::once_per_run("host-key", || {
         keygen(path, &["-t", "rsa", "-b", "2048"]);
-        fs::read(path).expect("the key is read")
+        fs::read_to_string(path).expect("the key is read")
     });
     fs::write(path, key).expect("the key is written");
     fs::set_permissions(path, fs::Permissions::from_mode(0o600)).expect("the key is made private");

@@ -15,6 +15,10 @@ use crate::support::ours;
 const GRAMMAR: &str = "/usr/share/cluster/relaxng/metadata.rng";
 
 pub(crate) fn theirs(name: &str) -> String {
+    fencelab_peers::once_per_run(&format!("metadata-of-{name}"), || ask_installed_agent(name))
+}
+
+fn ask_installed_agent(name: &str) -> String {
     let program = format!("/usr/sbin/{name}");
     let output = Command::new(&program).args(["-o", "metadata"]).output();
     let output = output

@@ -1,6 +1,6 @@
 //! A power command that names a further plug, or always the same one, never passes.
 
-use super::{AGREED, SHORT_TEST, Site};
+use super::{AGREED, SHORT_TEST, Site, shared};
 use crate::fixture::Exit;
 
 const COMMAND: &str = r#"put "$plug" "$1""#;
@@ -119,8 +119,7 @@ fn a_plug_that_was_off_all_along_is_not_blamed_on_a_mask() {
 
 #[test]
 fn a_change_that_adds_a_plug_to_the_command_is_unsafe_on_both_kinds_of_draft() {
-    for site in [Site::new(), Site::with_random_words()] {
-        site.run(AGREED).assert_success();
+    for site in [shared::PLAIN.copy(), shared::WITH_RANDOM_WORDS.copy()] {
         add_plug(&site, "off");
 
         let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));

@@ -2,10 +2,9 @@
 
 use serde_json::json;
 
+use super::shared::{self, REPLAY};
 use super::{AGREED, PASSWORD, Site, USUAL};
 use crate::fixture::{Exit, Run};
-
-const REPLAY: &str = "the agent works on a replay of the recordings";
 
 impl Site {
     /// Returns a site whose agent puts a random word into each URL.
@@ -50,8 +49,7 @@ fn a_replay_gives_a_verdict_that_says_what_is_left_out() {
 
 #[test]
 fn a_false_off_is_found_on_a_replay() {
-    let site = Site::with_random_words();
-    site.run(AGREED).assert_success();
+    let site = shared::WITH_RANDOM_WORDS.copy();
     site.test_off("--fault not-done").assert_success();
 
     site.fixture.edit("fence_web", "\tis \"$1\"\n}", "}");
@@ -64,8 +62,7 @@ const UNLESS_ON: &str = r#"is() { ask GET "/outlets/$plug"; if [[ $answer == *'"
 
 #[test]
 fn an_unknown_state_that_counts_as_off_is_found_on_a_replay() {
-    let site = Site::with_random_words();
-    site.run(AGREED).assert_success().assert_prints(REPLAY);
+    let site = shared::WITH_RANDOM_WORDS.copy();
     site.test_off("--fault state-unknown").assert_success();
 
     site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{UNLESS_ON}\nswitch() {{"));
@@ -120,8 +117,7 @@ fn a_value_that_may_be_secret_is_masked_and_the_draft_still_works() {
 
 #[test]
 fn a_command_for_another_plug_is_found_whatever_its_state() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
 
     site.fixture.edit("fence_web", r#"put "$plug" "$1""#, r#"put 2 "$1"; put "$plug" "$1""#);
 
@@ -193,8 +189,7 @@ fn an_agent_that_searches_the_whole_answer_for_off_is_unsafe() {
 
 #[test]
 fn a_later_change_that_calls_a_missing_plug_off_does_not_pass_either() {
-    let site = Site::with_random_words();
-    site.run(AGREED).assert_success();
+    let site = shared::WITH_RANDOM_WORDS.copy();
 
     site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");
 

@@ -1,42 +1,48 @@
 //! Folders that `fencelab new` writes once for all tests that only use its result.
 
-use std::sync::OnceLock;
+use fencelab_peers::once_per_run;
 
 use super::{AGREED, Site};
 
 const FOLDER: &str = "my/web";
+pub(super) const REPLAY: &str = "the agent works on a replay of the recordings";
 
 /// The name and the text of each file in the folder.
 type FolderFiles = Vec<(String, String)>;
 
-/// A kind of site, and the folder that `new` has written for it.
+/// A kind of site, for which `new` writes a folder.
 pub(super) struct RecordedSite {
+    name: &'static str,
     prepare: fn() -> Site,
-    files: OnceLock<FolderFiles>,
+    /// What `new` must print there.
+    words: &'static str,
 }
 
-pub(super) static PLAIN: RecordedSite = RecordedSite::new(Site::new);
-pub(super) static WITH_LIBRARY: RecordedSite = RecordedSite::new(with_library);
-pub(super) static WITHOUT_LIST: RecordedSite = RecordedSite::new(|| Site::without_list(&[]));
+const READY: &str = "my/web is ready";
+
+pub(super) const PLAIN: RecordedSite = RecordedSite { name: "plain", prepare: Site::new, words: READY };
+pub(super) const WITH_LIBRARY: RecordedSite =
+    RecordedSite { name: "with-library", prepare: with_library, words: READY };
+pub(super) const WITHOUT_LIST: RecordedSite =
+    RecordedSite { name: "without-list", prepare: || Site::without_list(&[]), words: READY };
+pub(super) const WITH_RANDOM_WORDS: RecordedSite =
+    RecordedSite { name: "with-random-words", prepare: Site::with_random_words, words: REPLAY };
 
 impl RecordedSite {
-    const fn new(prepare: fn() -> Site) -> Self {
-        Self { prepare, files: OnceLock::new() }
-    }
-
     /// Returns a new site with its own copy of the folder. Its strip has another port than the recorded one.
     pub(super) fn copy(&self) -> Site {
-        let files = self.files.get_or_init(|| self.record());
+        let files =
+            once_per_run(&format!("new-{}", self.name), || serde_json::to_string(&self.record()).unwrap());
         let site = (self.prepare)();
-        for (name, text) in files {
-            site.fixture.write(name, text);
+        for (name, text) in serde_json::from_str::<FolderFiles>(&files).unwrap() {
+            site.fixture.write(&name, text);
         }
         site
     }
 
     fn record(&self) -> FolderFiles {
         let site = (self.prepare)();
-        site.run(AGREED).assert_success();
+        site.run(AGREED).assert_success().assert_prints(self.words);
 
         let names = site.fixture.list(FOLDER).into_iter().map(|name| format!("{FOLDER}/{name}"));
         names.map(|name| (name.clone(), site.fixture.read(&name))).collect()
