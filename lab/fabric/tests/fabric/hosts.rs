@@ -56,9 +56,10 @@ impl SshHosts {
             wait_until("sshd listens", || hosts.run_on(node, "ss -ltn").contains(":2222"));
             config += &format!("Host {name}\nHostName {address}\n");
         }
+        // The default key exchange of OpenSSH 9 would take a third of a test's processor time.
         config += &format!(
             "Host *\nPort 2222\nUser {user}\nIdentityFile {}\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n\
-             LogLevel ERROR\n",
+             LogLevel ERROR\nKexAlgorithms curve25519-sha256\n",
             key.display()
         );
         std::fs::write(hosts.sshd.path("ssh_config"), config).unwrap();
