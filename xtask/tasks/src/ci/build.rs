@@ -1,10 +1,11 @@
 //! One build of the workspace for several parts of CI, and the tests in it.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::Command;
-use std::thread;
+use std::{env, thread};
 
 use super::CiPart;
 use crate::feature::CargoFeature;
@@ -100,6 +101,7 @@ impl SharedBuild {
         // ClusterLabs' agents mostly sleep, so one test for each processor would leave the machine idle.
         let threads = thread::available_parallelism().map_or(2, usize::from) * 3;
         nextest.args(["--test-threads", &threads.to_string()]);
+        nextest.env("PATH", path_without_shims()?);
         nextest.env("FENCELAB_CPGBENCH", peers::cpgbench());
         nextest.env("FENCELAB_FENCE_VIRTD", peers::fence_virtd());
         nextest.env("FENCELAB_LABGRID", python::LABGRID.bin());
@@ -122,6 +124,13 @@ impl SharedBuild {
                 .args(filters),
         )
     }
+}
+
+/// Returns `PATH` without the wrappers of tools such as pyenv. The tests start python3 thousands of times, and such a
+/// wrapper costs more than Debian's Python itself.
+fn path_without_shims() -> anyhow::Result<OsString> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    Ok(env::join_paths(env::split_paths(&path).filter(|folder| !folder.ends_with("shims")))?)
 }
 
 fn test_targets(parts: impl IntoIterator<Item = CiPart>) -> impl Iterator<Item = String> {
