@@ -10,7 +10,7 @@ use std::time::Duration;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::{self, SecretScan};
 use fencelab_transcript::turns::TurnBuilder;
-use fencelab_transcript::{Map, Side, TranscriptEvent};
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::Secret;
 
 use crate::link::StreamSettings;
@@ -22,6 +22,13 @@ use queue::{OrderedEvents, StreamTimes};
 /// The silence after which a side's turn is over (FORMAT.md, 3). It also limits how long an unfinished turn
 /// delays the turns of other streams.
 pub const TURN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Returns whether an event begins a request or a response of HTTP.
+pub fn is_http(event: &TranscriptEvent) -> bool {
+    let EventKind::Say { body: MessageBody::Text(text), .. } = &event.kind else { return false };
+    let first = text.lines().next().unwrap_or_default();
+    first.starts_with("HTTP/1.") || first.ends_with(" HTTP/1.1") || first.ends_with(" HTTP/1.0")
+}
 
 /// Something that happened on one stream; the input of [`StreamTranscriber`].
 #[derive(Clone, Debug)]

@@ -80,13 +80,6 @@ pub(crate) fn describer() -> impl FnMut(&TranscriptEvent) -> DialogueLine {
     }
 }
 
-/// Returns whether an event begins a request or a response of HTTP.
-pub(crate) fn is_http(event: &TranscriptEvent) -> bool {
-    let EventKind::Say { body: MessageBody::Text(text), .. } = &event.kind else { return false };
-    let first = text.lines().next().unwrap_or_default();
-    first.starts_with("HTTP/1.") || first.ends_with(" HTTP/1.1") || first.ends_with(" HTTP/1.0")
-}
-
 /// Splits the text of a console into lines. The agent's last line ending is spelled out, because it matters
 /// to devices.
 fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {

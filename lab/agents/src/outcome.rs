@@ -1,4 +1,4 @@
-//! The result of a run of `test` or `hunt`, and the way to merge several. `compare` and `report` work on it.
+//! The result of a run of `test` or `hunt`, and the way to merge several. `report` renders it.
 
 pub(crate) mod completeness;
 pub(crate) mod merge;

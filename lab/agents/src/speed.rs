@@ -1,27 +1,23 @@
-//! The gate for speed, which `bench agent` and `replay FOLDER` share (docs/regressions/timing.md).
+//! The options and the reports of the gate for speed, which `bench agent` and `replay FOLDER` share.
 //!
-//! `measure` fills the rows of a timing `file`, `verdict` compares their `figures` under a `tolerance`, and
-//! `summary`, `table` and `export` show the result.
+//! `gate` runs the measurement of [`fencelab_compare::speed`], and `summary`, `table` and `export` show the result.
 
 pub(crate) mod export;
-mod figures;
-pub(crate) mod file;
-pub(crate) mod measure;
+pub(crate) mod gate;
 pub(crate) mod summary;
 pub(crate) mod table;
-mod tolerance;
-mod verdict;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use fencelab_common::exit::VerbError;
-use fencelab_common::output;
+use fencelab_base::input::InputKind;
+use fencelab_common::exit::{ExitKind, OrExit, VerbError};
+use fencelab_common::report::envelope::ReportKind;
 use fencelab_common::report::history;
-
-use file::TimingFile;
-use tolerance::Tolerance;
+use fencelab_common::{input, output};
+use fencelab_compare::speed::file::TimingFile;
+use fencelab_compare::speed::tolerance::Tolerance;
 
 /// The options that judge speed.
 #[derive(Args, Debug)]
@@ -54,7 +50,7 @@ fn parse_timeout(text: &str) -> Result<Duration, String> {
 
 impl SpeedArgs {
     pub(crate) fn read_baseline(&self) -> Result<Option<TimingFile>, VerbError> {
-        self.baseline.as_deref().map(TimingFile::read).transpose()
+        self.baseline.as_deref().map(read_timings).transpose()
     }
 
     pub(crate) fn check_history(&self) -> Result<(), VerbError> {
@@ -64,4 +60,17 @@ impl SpeedArgs {
     pub(crate) fn write_history(&self, timings: &TimingFile) -> Result<(), VerbError> {
         self.history.as_ref().map_or(Ok(()), |path| history::write(path, &export::history(timings)))
     }
+}
+
+/// Reads the JSON report of a measurement.
+pub(crate) fn read_timings(path: &Path) -> Result<TimingFile, VerbError> {
+    const ADVICE: &str =
+        "this file was not written by `fencelab bench agent --json` or `fencelab replay FOLDER --json`";
+    let name = path.display().to_string();
+    let bytes = output::read(path, InputKind::Report)?;
+    let json = input::json(&name, &bytes, ADVICE).or_exit(ExitKind::Input)?;
+    let timings = TimingFile::from_json(&json)
+        .map_err(|error| VerbError::new(ExitKind::Input, format!("{name}: {error}; {ADVICE}")))?;
+    ReportKind::BenchAgent.check_format(&timings.format, &name).or_exit(ExitKind::Input)?;
+    Ok(timings)
 }

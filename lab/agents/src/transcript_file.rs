@@ -32,11 +32,12 @@ pub(crate) fn read(path: &Path) -> Result<Transcript, VerbError> {
     Ok(transcript)
 }
 
-/// Converts the result of saving a transcript into the program's error: either the system failed to write it,
-/// or saving it is unsafe.
+/// Converts the result of saving a transcript into the program's error.
 pub(crate) fn check_saved<T>(result: Result<T, Error>) -> Result<T, VerbError> {
-    result.map_err(|error| {
-        let exit = if matches!(error, Error::Io { .. }) { ExitKind::System } else { ExitKind::Refused };
-        VerbError { exit, error: error.into() }
-    })
+    result.map_err(|error| VerbError { exit: exit_if_unsaved(&error), error: error.into() })
+}
+
+/// Either the system has failed to write a transcript, or saving it is unsafe.
+pub(crate) fn exit_if_unsaved(error: &Error) -> ExitKind {
+    if matches!(error, Error::Io { .. }) { ExitKind::System } else { ExitKind::Refused }
 }

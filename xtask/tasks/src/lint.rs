@@ -104,7 +104,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "benches/compare/src",
         "docs/examples/fence_strip",
         "packaging/ci",
-        "lab/agents/src/reproducer/parts",
+        "suites/reproduce/src/parts",
         "lab/agents/tests/peers/clients/power",
         "lab/agents/tests/peers/replay_command/observing",
         "suites/cluster/scripts",
@@ -129,7 +129,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/exec/src/library/probe.py suites/exec/src/testability",
         "python/fencelab packaging/ci benches/compare/src/static_server.py",
         "--python-version=3.11 suites/drill/scripts/oracle.py suites/drill/scripts/readers.py benches/compare/drill.py",
-        "lab/agents/src/reproducer/parts",
+        "suites/reproduce/src/parts",
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",
         "suites/exec/src/lines/instrument.py suites/exec/src/checkout suites/exec/src/flaws suites/exec/src/stubs",
@@ -165,7 +165,7 @@ fn oldest_python() -> anyhow::Result<()> {
     vermin.args(["--target=3.6-", "--eval-annotations", "--violations", "--no-tips"]);
     vermin.args([
         "docs/examples",
-        "lab/agents/src/reproducer/parts",
+        "suites/reproduce/src/parts",
         "packaging/ci",
         "python/fencelab",
         "suites/exec/src",

@@ -11,14 +11,14 @@ use fencelab_common::terminal;
 use fencelab_common::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use fencelab_common::text_table::TextTable;
 use fencelab_common::wording::capitalise;
-use fencelab_suites::shell_quote;
+use fencelab_compare::findings::{ComparedFinding, ComparisonVerdict, FindingChange, ReportComparison};
+use fencelab_suites::{Finding, shell_quote};
 use maud::html;
 use quick_junit::{TestCaseStatus, TestSuite};
 
 use self::file::ComparisonFile;
 use super::agent_label;
 use super::json::rate;
-use crate::compare::{ComparedFinding, FindingChange, ReportComparison};
 use crate::outcome::RunOutcome;
 
 /// The two compared reports, each with the name of its file.
@@ -39,7 +39,7 @@ impl VerbResult for CompareResult<'_> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let answer = self.comparison.answer();
+        let answer = answer_of(&self.comparison);
         let verdict = match answer {
             Answer::Passed => "Nothing is worse",
             Answer::Failed => "Something is worse",
@@ -205,7 +205,7 @@ fn text_role(entry: &ComparedFinding) -> TextRole {
 
 /// Renders a comparison as an HTML page.
 fn html(sides: &ComparedReports, comparison: &ReportComparison) -> String {
-    let (look, verdict) = match comparison.answer() {
+    let (look, verdict) = match answer_of(comparison) {
         Answer::Passed => ("good", "✓ nothing is worse"),
         Answer::Failed => ("bad", "✗ something is worse"),
         Answer::Undecided => ("odd", "not everything can be compared"),
@@ -265,5 +265,45 @@ fn card(entry: &ComparedFinding, open: bool) -> maud::Html {
             }
             (page::copyable("again", &finding.replay.to_string()))
         }
+    }
+}
+
+fn answer_of(comparison: &ReportComparison<'_>) -> Answer {
+    match comparison.verdict() {
+        ComparisonVerdict::Worse => Answer::Failed,
+        ComparisonVerdict::Undecided => Answer::Undecided,
+        ComparisonVerdict::NotWorse => Answer::Passed,
+    }
+}
+
+/// Returns a line for each finding of the baseline that cannot be played again.
+pub(crate) fn describe_unreadable(baseline: &RunOutcome) -> String {
+    let findings = baseline.report.findings().into_iter().filter(|finding| finding.has_unreadable_case());
+    let line = |finding: &Finding| {
+        format!(
+            "The baseline's finding {} ({}) was not run again, because this fencelab cannot read its case.\n",
+            harmless(&finding.id),
+            harmless(&finding.check)
+        )
+    };
+    findings.map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::outcome::sample;
+
+    fn describe_with_fault(fault: &str) -> String {
+        let finding = Finding { fault: fault.to_owned(), ..sample::finding(3) };
+        describe_unreadable(&sample::outcome("no-false-off", vec![finding]))
+    }
+
+    #[test]
+    fn a_case_that_cannot_be_read_is_named() {
+        assert_eq!(describe_with_fault("drop"), "");
+        assert!(
+            describe_with_fault("moonlight").contains("finding 0badcafe (no-false-off) was not run again")
+        );
     }
 }

@@ -58,8 +58,11 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
     // whether an answer may report a state.
     let records_states = events.iter().any(|event| event.extra.contains_key(REPORTED_KEY));
     // A body may arrive apart from its head, so the whole session is shown in one way.
-    let over_http: BTreeSet<u32> =
-        events.iter().filter(|event| dialogue::is_http(event)).map(|event| event.session).collect();
+    let over_http: BTreeSet<u32> = events
+        .iter()
+        .filter(|event| fencelab_recorder::dialogues::is_http(event))
+        .map(|event| event.session)
+        .collect();
     let described = dialogue::lines(events);
     let subject = finding.subject_kind();
     let mut lines = Vec::new();

@@ -6,10 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::wording::{self, WordKind};
+use fencelab_recorder::dialogues::is_http;
 use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use serde_json::Value;
 
-use crate::dialogue::{DialogueLine, is_http};
+use crate::dialogue::DialogueLine;
 use crate::protocol::message;
 
 /// An answer of a console with one of these in it refuses the request.

@@ -4,12 +4,12 @@ use fencelab_common::conclusion::Conclusion;
 use fencelab_common::report::envelope::{Envelope, ReportKind};
 use fencelab_common::report::history::HistoryEntry;
 use fencelab_common::report::junit_file;
+use fencelab_compare::speed::figures::{FIGURES, FigureKind, MARGIN};
+use fencelab_compare::speed::file::{BenchRow, SeriesClock, TimingFile};
+use fencelab_compare::speed::verdict::SpeedVerdict;
 use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
-use super::figures::{FIGURES, FigureKind, MARGIN};
-use super::file::{BenchRow, SeriesClock, TimingFile};
 use super::summary;
-use super::verdict::SpeedVerdict;
 
 pub(crate) fn json<'a>(timings: &'a TimingFile, conclusion: &'a Conclusion) -> Envelope<'a, TimingFile> {
     Envelope::new(ReportKind::BenchAgent, conclusion, timings)

@@ -2,11 +2,10 @@
 
 use fencelab_common::conclusion::{Answer, Conclusion};
 use fencelab_common::wording::counted;
+use fencelab_compare::speed::figures::ANSWER_TIME;
+use fencelab_compare::speed::file::{BenchRow, SeriesClock, TimingFile, tightest};
+use fencelab_compare::speed::verdict::{ROUNDS_MIN, SpeedVerdict};
 use fencelab_suites::stopwatch::{Room, RoomLimit};
-
-use super::figures::ANSWER_TIME;
-use super::file::{BenchRow, SeriesClock, TimingFile, tightest};
-use super::verdict::{ROUNDS_MIN, SpeedVerdict};
 
 /// Pacemaker's default of `stonith-timeout`, in seconds.
 const PACEMAKER_TIMEOUT_S: f64 = 60.0;
@@ -239,10 +238,10 @@ pub(super) fn legend(timings: &TimingFile) -> String {
 
 #[cfg(test)]
 mod tests {
+    use fencelab_compare::speed::file::RunSeries;
     use fencelab_suites::stopwatch::RunTiming;
 
     use super::*;
-    use crate::speed::file::RunSeries;
 
     fn notes_after(said: f64) -> Vec<(&'static str, String)> {
         let laps = vec![RunTiming {

@@ -3,12 +3,12 @@
 use fencelab_common::terminal;
 use fencelab_common::terminal::harmless;
 use fencelab_common::text_table::TextTable;
+use fencelab_compare::speed::figures::{ANSWER_TIME, BenchFigure, FIGURES, FigureKind};
+use fencelab_compare::speed::file::{BenchRow, RunSeries, TimingFile};
+use fencelab_compare::speed::verdict::SpeedVerdict;
 use maud::html;
 
-use super::figures::{ANSWER_TIME, BenchFigure, FIGURES, FigureKind};
-use super::file::{BenchRow, RunSeries, TimingFile};
 use super::summary;
-use super::verdict::SpeedVerdict;
 
 pub(crate) fn for_terminal(timings: &TimingFile) -> String {
     notes_and_tables(timings, &Vec::from_iter(&timings.rows))
@@ -118,10 +118,10 @@ fn values(series: &RunSeries, figures: &[&BenchFigure]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use fencelab_compare::speed::verdict::ROUNDS_MIN;
     use fencelab_suites::stopwatch::RunTiming;
 
     use super::*;
-    use crate::speed::verdict::ROUNDS_MIN;
 
     #[test]
     fn a_narrow_terminal_loses_no_figure() {

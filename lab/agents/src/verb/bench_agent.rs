@@ -10,14 +10,15 @@ use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_common::report::publish::{ReportOptions, VerbResult};
 use fencelab_common::signals;
 use fencelab_common::terminal::{ColorChoice, TermPainter};
+use fencelab_compare::speed::file::TimingFile;
+use fencelab_compare::speed::measure::{SpeedTask, TimedAgent};
 use fencelab_corpus::CorpusArgs;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::stopwatch::DeviceStopwatch;
 use fencelab_suites::{Action, Agent, AgentChoice, Plan, agents_for};
 use quick_junit::TestSuite;
 
-use crate::speed::file::TimingFile;
-use crate::speed::measure::{SpeedGate, SpeedTask, TimedAgent};
+use crate::speed::gate::SpeedGate;
 use crate::speed::{SpeedArgs, export, summary, table};
 use crate::verb::suite_run::args::{AgentArgs, absolute, agent_failure};
 use crate::verb::suite_run::targets::is_device;

@@ -6,8 +6,8 @@ use clap::Args;
 use fencelab_common::exit::{ExitKind, VerbError};
 use fencelab_common::report::publish::ReportOptions;
 use fencelab_common::terminal::{ColorChoice, TermPainter};
+use fencelab_compare::findings::compare;
 
-use crate::compare::compare;
 use crate::report::{compare as render, json};
 
 /// Options of `compare`.
@@ -44,6 +44,6 @@ pub fn run(args: CompareArgs) -> Result<ExitKind, VerbError> {
         new: (args.new.display().to_string(), json::load(&args.new)?),
     };
     let ((_, old), (_, new)) = (&sides.old, &sides.new);
-    let result = render::CompareResult { sides: &sides, comparison: compare(old, new) };
+    let result = render::CompareResult { sides: &sides, comparison: compare(&old.report, &new.report) };
     args.reports.publish(&result, TermPainter::stdout(args.color))
 }

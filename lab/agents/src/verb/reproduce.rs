@@ -18,7 +18,6 @@ use fencelab_exec::programs::find_program;
 use fencelab_suites::{AgentVariables, Finding, SubjectKind};
 
 use crate::report::finding_choice;
-use crate::reproducer;
 
 /// Options of `reproduce`.
 #[derive(Args, Debug)]
@@ -73,7 +72,7 @@ pub fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
 
     let spec = find_device(finding, &args.corpus)?;
     let fixed = args.fixed.as_deref().map(find_fixed).transpose()?;
-    let reproducer = reproducer::build(finding, &spec, fixed.as_deref()).map_err(refuse)?;
+    let reproducer = fencelab_reproduce::build(finding, &spec, fixed.as_deref()).map_err(refuse)?;
     if !args.no_check {
         check(&find_python(&finding.agent), &reproducer.text, fixed.as_deref()).map_err(refuse)?;
     }

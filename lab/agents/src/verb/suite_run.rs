@@ -21,6 +21,7 @@ use fencelab_common::report::this_program;
 use fencelab_common::scratch::ScratchFolder;
 use fencelab_common::terminal::TermPainter;
 use fencelab_common::{output, signals, terminal};
+use fencelab_compare::findings::{compare, excuse_what_is_not_worse};
 use fencelab_suites::{
     Action, AgentChoice, Finding, Plan, RepeatCommand, Report, ReportCell, RunForecast, RunProgress,
     RunWatcher, Symptom, UntestedPart, UntestedReason, Verdict, shell_quote, watch_change,
@@ -30,7 +31,6 @@ use self::args::{ReportArgs, SearchArgs, missing_agents};
 use self::checkouts::RunCheckouts;
 use self::early_causes::EarlyCauses;
 use self::result::SuiteResult;
-use crate::compare::{compare, describe_unreadable, excuse_what_is_not_worse};
 use crate::credentials::arguments;
 use crate::outcome::RunOutcome;
 use crate::progress::SuiteProgressBar;
@@ -99,9 +99,10 @@ pub(crate) fn play(
     let mut comparison = String::new();
     if let Some(baseline) = baseline {
         let (width, pen) = (terminal::width(), TermPainter::stdout(reports.color));
-        let text = report::compare::with_baseline(&compare(&baseline, &outcome), reports.verbose, width, pen);
-        excuse_what_is_not_worse(&baseline, &mut outcome);
-        comparison = describe_unreadable(&baseline) + &text;
+        let compared = compare(&baseline.report, &outcome.report);
+        let text = report::compare::with_baseline(&compared, reports.verbose, width, pen);
+        outcome.is_beyond_baseline = excuse_what_is_not_worse(&baseline.report, &mut outcome.report);
+        comparison = report::compare::describe_unreadable(&baseline) + &text;
     }
     publish(&outcome, None, Some(&search.findings), &comparison, reports)
 }

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_common::conclusion::Answer;
 use fencelab_common::report::this_program;
+use fencelab_compare::findings::{ComparedFinding, ComparisonVerdict, FindingChange, ReportComparison};
 use fencelab_suites::Harm;
 use serde::{Deserialize, Serialize};
 
 use super::ComparedReports;
-use crate::compare::{ComparedFinding, FindingChange, ReportComparison};
 use crate::outcome::RunOutcome;
 use crate::report::json::rate;
 
@@ -67,7 +66,7 @@ impl ComparisonFile {
             by: this_program(),
             old: SideEntry::new(&sides.old),
             new: SideEntry::new(&sides.new),
-            holds: comparison.answer() == Answer::Passed,
+            holds: comparison.verdict() == ComparisonVerdict::NotWorse,
             tested: comparison.tested,
             troubles: comparison.troubles.clone(),
             counts: FindingChange::ALL

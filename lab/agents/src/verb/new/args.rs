@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::{Power, duration};
+use fencelab_new::options::RecordingOptions;
+use fencelab_new::plug::parse_plug;
 
 use super::test_options::TestOptions;
 use crate::identity::IdentityArgs;
@@ -83,11 +85,22 @@ pub struct NewArgs {
     pub(super) command: Vec<String>,
 }
 
-/// Refuses a name that an agent or a device may take for several plugs, or for an option.
-pub(super) fn parse_plug(name: &str) -> Result<String, String> {
-    let is_several = name.trim().is_empty() || name.eq_ignore_ascii_case("all") || name.contains(['*', ',']);
-    if is_several || name.starts_with('-') || name.contains(char::is_control) {
-        return Err("give the name of one plug".to_owned());
+impl NewArgs {
+    pub(super) fn recording_options(&self) -> RecordingOptions {
+        RecordingOptions {
+            command: self.command.clone(),
+            variables: self.test.agent_variables(),
+            device: self.device.clone(),
+            records_programs: self.link == Some(LinkName::Command),
+            has_host_network: self.test.network.host_network,
+            plugs: self.plug.clone(),
+            missing_plug: self.missing_plug.clone(),
+            state: self.state,
+            wrong_login: self.wrong_login,
+            settle: self.settle,
+            output: self.output.clone(),
+            forget: self.forget,
+            force: self.force,
+        }
     }
-    Ok(name.to_owned())
 }

@@ -7,14 +7,15 @@ use std::process::{Command, Stdio};
 
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_devices::DeviceSpec;
+use fencelab_new::agent::RealAgent;
+use fencelab_new::folder::DraftFolder;
 use fencelab_suites::TRUST_VARIABLE;
 use fencelab_suites::model::stored_call;
 use fencelab_suites::{Action, shell_quote};
 use fencelab_transcript::values::open_questions;
 
-use super::agent::RealAgent;
 use super::args::NewArgs;
-use super::folder::DraftFolder;
+use super::failure::verb_error;
 use crate::transcript_file;
 use crate::unknown_values::print_questions;
 
@@ -41,7 +42,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     check_answers(folder)?;
     eprintln!("\nLearning the draft:");
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
-    learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
+    learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings().map_err(verb_error)?);
     learn.arg("--parent").arg(std::process::id().to_string());
     learn.arg("--agent").arg(&agent.program).envs(args.test.variables());
     // The stored call is the one that the user has just given.
@@ -52,7 +53,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
         learn.arg("--may-switch-others");
     }
     let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
-    folder.note_learnt()?;
+    folder.note_learnt().map_err(verb_error)?;
     if status.success() {
         return Ok(());
     }
@@ -88,7 +89,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
 /// Fails if a recording has a mask without an answer, because no draft could tell a right request from a wrong one there.
 fn check_answers(folder: &DraftFolder) -> Result<(), VerbError> {
     let mut questions = Vec::new();
-    for file in folder.recordings()? {
+    for file in folder.recordings().map_err(verb_error)? {
         questions.extend(open_questions(&transcript_file::read(&file)?.events));
     }
     questions.sort_by_key(|question| question.number);

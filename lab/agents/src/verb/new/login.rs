@@ -1,15 +1,15 @@
 //! Finds the login in the options of an agent, so that the recorder can decrypt the traffic and mask it.
 
 use fencelab_common::exit::{ExitKind, VerbError};
-use fencelab_suites::model::metadata::AgentMetadata;
+use fencelab_new::agent::{KnownLogin, RealAgent, holds_nodes, value_of};
 use fencelab_transcript::call::{CallOption, CallTemplate, SecretFile, fill};
 use fencelab_transcript::scan::{SecretScan, given};
 
-use super::agent::holds_nodes;
 use super::args::NewArgs;
-use super::scripts;
+use super::{certificate, scripts};
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
+use crate::protocol::LinkName;
 use crate::questions::Questions;
 
 /// It is short enough for IPMI 1.5, and long enough for SNMPv3.
@@ -33,12 +33,13 @@ const LOGIN_FILE: LoginFileFormat =
     LoginFileFormat { begin: &["user"], keys: file::ALL_KEYS, hint: "write lines user=… and password=…" };
 
 /// The login of the real device.
-#[derive(Default)]
 pub(super) struct Login {
     pub(super) user: String,
     pub(super) password: String,
     /// All secrets of the call, which messages must not show.
     pub(super) secrets: SecretScan,
+    /// The files of the options with which the agent verifies the device.
+    pub(super) authorities: Vec<String>,
     /// The variables from which the stand-ins of the call's scripts print their secrets.
     script_variables: Vec<(String, String)>,
     /// The passphrase for the encryption of SNMPv3, if a script prints it.
@@ -46,13 +47,16 @@ pub(super) struct Login {
 }
 
 impl Login {
-    /// Finds the login, and leaves placeholders for it in the call.
+    /// Finds the login, and leaves placeholders for it in the agent's call.
     pub(super) fn take_from(
-        call: &mut CallTemplate,
-        metadata: Option<&AgentMetadata>,
+        agent: &mut RealAgent,
         args: &NewArgs,
         questions: &mut Questions,
     ) -> Result<Self, VerbError> {
+        let (call, metadata) = (&mut agent.call, agent.metadata.as_ref());
+        let records_programs = args.link == Some(LinkName::Command);
+        let authorities = if records_programs { Vec::new() } else { certificate::mark_files(call) };
+
         let stored = args.credentials.as_deref().map(|path| file::read(path, &LOGIN_FILE)).transpose()?;
         let stored = stored.as_ref().and_then(|logins| logins.first());
         let user = call.find_user().or_else(|| user_in_url(call)).or_else(|| stored?.get("user"));
@@ -78,17 +82,21 @@ impl Login {
             secrets = secrets.with("password", secret);
         }
         call.mark_login(user.as_deref(), password.as_deref());
-        Ok(Self {
+        let login = Self {
             user: user.unwrap_or_default(),
             password: password.unwrap_or_default(),
             secrets,
+            authorities,
             script_variables: scripts.variables,
             scripted_privacy: scripts.privacy,
-        })
+        };
+        agent.login =
+            KnownLogin { secrets: login.secrets.clone(), is_replaceable: login.is_replaceable(call) };
+        Ok(login)
     }
 
     /// Returns whether the agent can be given another password.
-    pub(super) fn is_replaceable(&self, call: &CallTemplate) -> bool {
+    fn is_replaceable(&self, call: &CallTemplate) -> bool {
         call.holds("{password}") || self.script_variables.iter().any(|(_, secret)| *secret == self.password)
     }
 
@@ -114,15 +122,9 @@ impl Login {
         }
 
         variables.retain(|(_, value)| !value.is_empty());
-        variables.extend(super::certificate::variables(call));
+        variables.extend(certificate::variables(call));
         variables
     }
-}
-
-/// Returns the last value of an option with one of these names.
-pub(super) fn value_of<'a>(call: &'a CallTemplate, names: &[&str]) -> Option<&'a str> {
-    let option = call.options.iter().rfind(|option| names.contains(&option.key().as_str()));
-    option.map(|option| option.value.as_str())
 }
 
 fn privacy_password(call: &CallTemplate) -> Option<String> {

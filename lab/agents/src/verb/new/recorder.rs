@@ -1,4 +1,7 @@
 //! Calls the agent once on the real device, through `fencelab record`.
+//!
+//! `record` must be a process of its own. It ends its agent at the first signal, so it needs a process group that Ctrl-C does
+//! not reach in the middle of a power command. If it hangs or crashes, this process must remain to restore the plug.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -14,103 +17,22 @@ use fencelab_base::process::{GroupId, Signal};
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_common::signals;
 use fencelab_common::signals::ShutdownSignals;
-use fencelab_devices::Power;
-use fencelab_suites::Action;
-use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
+use fencelab_new::agent::RealAgent;
+use fencelab_new::call::{AgentCaller, RecordedCall, Request};
+use fencelab_new::plug::ONLY_PLUG;
+use fencelab_transcript::Transcript;
 use rustix::fs::{MemfdFlags, memfd_create};
 
-use super::agent::RealAgent;
 use super::args::NewArgs;
 use super::certificate::AUTHORITY;
-use super::listing::parse_state;
-use super::login::WRONG_PASSWORD;
-use super::plan::ONLY_PLUG;
-use super::requests::{self, SentRequest};
+use super::login::{Login, WRONG_PASSWORD};
 use super::route::Route;
+use crate::protocol::LinkName;
 
 /// The time that `record` gets to end its agent.
 const GRACE: Duration = Duration::from_secs(10);
 /// The number of last lines of output that an error quotes.
 const QUOTED_LINES: usize = 6;
-const QUOTED_CHARS: usize = 200;
-
-/// What the agent is asked to do.
-#[derive(Clone, Copy)]
-pub(super) struct Request<'a> {
-    pub(super) action: Action,
-    pub(super) plug: &'a str,
-    pub(super) method: Option<&'a str>,
-    pub(super) has_wrong_password: bool,
-}
-
-impl<'a> Request<'a> {
-    pub(super) fn new(action: Action, plug: &'a str) -> Self {
-        Self { action, plug, method: None, has_wrong_password: false }
-    }
-
-    fn is_for_all_plugs(&self) -> bool {
-        matches!(self.action, Action::List | Action::ListStatus | Action::Monitor)
-    }
-}
-
-/// One finished call.
-#[derive(Clone)]
-pub(super) struct RecordedCall {
-    pub(super) action: Action,
-    /// It is `None` unless the device has answered.
-    pub(super) transcript: Option<Transcript>,
-    /// It is `None` unless the device has answered and the agent has ended by itself.
-    pub(super) exit: Option<i32>,
-    pub(super) stdout: String,
-    /// Whether the agent has ended without sending anything, as for an action that it lacks.
-    pub(super) is_unsent: bool,
-    /// The last lines of the agent and the recorder, masked and indented.
-    pub(super) quotation: String,
-}
-
-/// Returns the state that a `status` has reported. Some agents print it, and end with 0 in any case.
-pub(super) fn reported_state(exit: i32, stdout: &str) -> Option<Power> {
-    let by_exit = match exit {
-        0 => Power::On,
-        2 => Power::Off,
-        _ => return None,
-    };
-    stdout.lines().find_map(|line| line.strip_prefix("Status:")).map_or(Some(by_exit), parse_state)
-}
-
-impl RecordedCall {
-    /// Returns the state that a `status` reports.
-    pub(super) fn state(&self) -> Option<Power> {
-        reported_state(self.exit?, &self.stdout)
-    }
-
-    pub(super) fn requests(&self) -> Vec<SentRequest> {
-        self.transcript.as_ref().map(|transcript| requests::read(&transcript.events)).unwrap_or_default()
-    }
-
-    pub(super) fn describe_failure(&self) -> String {
-        self.exit.map_or("failed".to_owned(), |code| format!("exited with {code}"))
-    }
-
-    /// Returns the last line of text that the device has sent. The recorder has masked its secrets.
-    pub(super) fn last_answer(&self) -> Option<String> {
-        let line = self.transcript.as_ref()?.events.iter().rev().find_map(|event| match &event.kind {
-            EventKind::Say { from: Side::Device, body: MessageBody::Text(text) } => {
-                text.lines().rfind(|line| line.contains(char::is_alphabetic))
-            }
-            _ => None,
-        })?;
-        Some(line.chars().take(QUOTED_CHARS).collect())
-    }
-
-    pub(super) fn marks(&mut self) -> impl Iterator<Item = &mut ActionMark> {
-        let events = self.transcript.iter_mut().flat_map(|transcript| &mut transcript.events);
-        events.filter_map(|event| match &mut event.kind {
-            EventKind::Mark(mark) => Some(mark),
-            _ => None,
-        })
-    }
-}
 
 fn unsent_marker(transcript: &Path) -> PathBuf {
     transcript.with_extension("unsent")
@@ -120,6 +42,7 @@ fn unsent_marker(transcript: &Path) -> PathBuf {
 pub(super) struct Recorder<'a> {
     pub(super) args: &'a NewArgs,
     pub(super) agent: &'a RealAgent,
+    pub(super) login: &'a Login,
     signals: Arc<AtomicUsize>,
     scratch: tempfile::TempDir,
     /// The file in memory that gets each transcript, whose unknown values must not reach the disk.
@@ -129,7 +52,7 @@ pub(super) struct Recorder<'a> {
 }
 
 impl<'a> Recorder<'a> {
-    pub(super) fn new(args: &'a NewArgs, agent: &'a RealAgent) -> Result<Self, VerbError> {
+    pub(super) fn new(args: &'a NewArgs, agent: &'a RealAgent, login: &'a Login) -> Result<Self, VerbError> {
         let runtime = signals::runtime()?;
         let mut listener = runtime.block_on(async { ShutdownSignals::catch() })?;
         let signals = Arc::new(AtomicUsize::new(0));
@@ -153,6 +76,7 @@ impl<'a> Recorder<'a> {
         Ok(Self {
             args,
             agent,
+            login,
             signals,
             scratch: tempfile::tempdir().or_exit(ExitKind::System)?,
             memory,
@@ -194,7 +118,7 @@ impl<'a> Recorder<'a> {
     }
 
     fn command(&self, route: &Route, request: Request<'_>, file: &Path) -> io::Result<Command> {
-        let login = &self.agent.login;
+        let login = self.login;
         let password = if request.has_wrong_password { WRONG_PASSWORD } else { &login.password };
         // An agent outside the standard keeps its plug, because it might take none for all.
         let omits_plug = request.is_for_all_plugs() && self.agent.plug_option().is_some();
@@ -224,7 +148,7 @@ impl<'a> Recorder<'a> {
         if call.holds(AUTHORITY) {
             command.args(["--ca", &authority]);
         }
-        command.args(self.agent.authorities.iter().map(|file| format!("--trust={file}")));
+        command.args(login.authorities.iter().map(|file| format!("--trust={file}")));
         command.args(self.args.keep.iter().map(|value| format!("--keep={value}")));
         command.arg("--unsent-marker").arg(unsent_marker(file)).arg("--hand-over").arg(&self.handed_over);
         command.arg("-o").arg(file).arg("--").args(call.command(&text));
@@ -268,12 +192,32 @@ impl<'a> Recorder<'a> {
     }
 
     fn quote(&self, output: &str, is_recorded: bool) -> String {
-        let masked = self.agent.login.secrets.mask(output);
+        let masked = self.login.secrets.mask(output);
         let mut lines = Vec::from_iter(masked.lines().filter(|line| !line.trim().is_empty()));
         // What the recorder says of a recording is about a temporary file.
         lines.retain(|line| !is_recorded || !line.starts_with("fencelab: "));
         let last = &lines[lines.len().saturating_sub(QUOTED_LINES)..];
         last.iter().flat_map(|line| ["\n  | ", line]).collect()
+    }
+}
+
+/// The recorder, once its route is known.
+pub(super) struct RoutedRecorder<'a> {
+    pub(super) recorder: &'a Recorder<'a>,
+    pub(super) route: Route,
+}
+
+impl AgentCaller for RoutedRecorder<'_> {
+    fn call(&self, request: Request<'_>, is_restoring: bool) -> RecordedCall {
+        self.recorder.call(&self.route, request, is_restoring)
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.recorder.is_interrupted()
+    }
+
+    fn speaks_to_bmc(&self) -> bool {
+        matches!(self.route.link, LinkName::Ipmi | LinkName::Ribcl)
     }
 }
 

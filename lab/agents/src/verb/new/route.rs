@@ -8,13 +8,12 @@ use std::time::Duration;
 use clap::ValueEnum;
 use fencelab_common::address;
 use fencelab_common::exit::{ExitKind, VerbError};
+use fencelab_new::agent::{RealAgent, is_set, value_of};
 use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 
-use super::agent::{RealAgent, is_set};
 use super::args::NewArgs;
 use super::certificate::AUTHORITY;
-use super::login::value_of;
 use crate::protocol::LinkName;
 use crate::questions::Questions;
 

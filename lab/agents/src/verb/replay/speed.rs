@@ -5,6 +5,8 @@ use std::sync::Mutex;
 use clap::Args;
 use fencelab_base::sync::lock;
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
+use fencelab_compare::speed::file::{REPLAY_FIELD, TimingFile};
+use fencelab_compare::speed::measure::{SpeedTask, TimedAgent};
 use fencelab_suites::replay::RunError;
 use fencelab_suites::replay::{JobLoader, ReplayJob, ReplayedAction, Replayer};
 use fencelab_suites::stopwatch::TranscriptAction;
@@ -12,8 +14,7 @@ use fencelab_suites::{AgentChoice, Plan};
 
 use super::agents::NamedAgents;
 use crate::report::replayed_actions::ReplaySection;
-use crate::speed::file::{REPLAY_FIELD, TimingFile};
-use crate::speed::measure::{SpeedGate, SpeedTask, TimedAgent};
+use crate::speed::gate::SpeedGate;
 use crate::speed::{SpeedArgs, export, summary, table};
 
 /// The options that judge the speed of a folder.

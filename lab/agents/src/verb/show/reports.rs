@@ -7,26 +7,26 @@ use fencelab_common::report::envelope::ReportHead;
 use fencelab_common::report::publish::VerbResult;
 use fencelab_common::report::saved::{read, render};
 use fencelab_common::terminal::{TermPainter, harmless_lines};
+use fencelab_compare::speed::file::TimingFile;
 
 pub use super::saved::report as test;
 use crate::report::compare::file::ComparisonFile;
 use crate::report::replayed_actions::ReplayReport;
-use crate::speed::file::TimingFile;
-use crate::speed::{summary, table};
+use crate::speed::{read_timings, summary, table};
 use crate::verb::verify::file::VerificationFile;
 
 pub fn replay(path: &Path, head: ReportHead, pen: TermPainter) -> Result<String, VerbError> {
     let report: ReplayReport = read(path)?;
     let mut details = report.details(pen);
     // A replay with --no-delays has no times.
-    if let Some(timings) = TimingFile::read(path).ok().filter(TimingFile::is_compared) {
+    if let Some(timings) = read_timings(path).ok().filter(TimingFile::is_compared) {
         details += &format!("\n{}", table::changes_for_terminal(&timings));
     }
     Ok(render(head, details, Some(report.conclusion()), pen))
 }
 
 pub fn timings(path: &Path, head: ReportHead, pen: TermPainter) -> Result<String, VerbError> {
-    let timings = TimingFile::read(path)?;
+    let timings = read_timings(path)?;
     Ok(render(head, table::for_terminal(&timings), Some(summary::bench_conclusion(&timings, false)), pen))
 }
 
