@@ -104,7 +104,7 @@ impl<'a> ServiceClient<'a> {
             // A controller is slow when it has other work, so it gets a third of the time for that.
             self.resting_until = now + (now - start) / 2;
             match response.status {
-                200 => return self.resource(&uri, &response),
+                200 => return self.resource(&response),
                 401 => return Err(ReadError::Denied),
                 301 | 302 | 303 | 307 | 308 => {
                     uri = self.location(&response).unwrap_or_default();
@@ -143,9 +143,7 @@ impl<'a> ServiceClient<'a> {
         match (response.status, token) {
             (401, _) => Err(ReadError::Denied),
             (200..300, Some(token)) => {
-                let uri = self
-                    .location(&response)
-                    .or_else(|| address::of_value(&self.resource(uri, &response).ok()?));
+                let uri = self.location(&response).or_else(|| self.own_address_in(&response));
                 self.session = Some(OpenSession { token: token.to_owned(), uri });
                 Ok(())
             }
@@ -201,17 +199,32 @@ impl<'a> ServiceClient<'a> {
         String::from_utf8(make_relative(response.headers.get("location")?.trim().as_bytes(), &self.site)).ok()
     }
 
-    fn resource(&mut self, uri: &str, response: &Response) -> Result<Value, ReadError> {
+    /// Returns the resource in an answer. One with an invalid byte could only be saved with a wrong value.
+    fn resource(&mut self, response: &Response) -> Result<Value, ReadError> {
+        let content = self.content(response)?;
+        let resource = self.parse(&content)?;
+        match find_invalid_line(&content) {
+            Some(line) => Err(ReadError::Unusable(format!("line {line} has a byte that is not valid UTF-8"))),
+            None => Ok(resource),
+        }
+    }
+
+    /// Returns the address that an answer gives itself. Its other values do not matter.
+    fn own_address_in(&mut self, response: &Response) -> Option<String> {
+        let content = self.content(response).ok()?;
+        address::of_value(&self.parse(&content).ok()?)
+    }
+
+    fn content(&mut self, response: &Response) -> Result<Vec<u8>, ReadError> {
         let content = CodingList::from_headers(&response.headers)
             .and_then(|codings| codings.decode(&response.body, BODY_LIMIT));
         let content = content.map_err(|error| ReadError::Unusable(error.to_string()))?;
         self.bytes_read += content.len();
-        if let Some(line) = find_invalid_line(&content) {
-            tracing::warn!(
-                "line {line} of the answer for {uri:?} has a byte that is not valid UTF-8, which is saved as U+FFFD"
-            );
-        }
-        let text = make_relative(decode(&content).as_bytes(), &self.site);
+        Ok(content)
+    }
+
+    fn parse(&self, content: &[u8]) -> Result<Value, ReadError> {
+        let text = make_relative(decode(content).as_bytes(), &self.site);
         serde_json::from_slice(&text)
             .ok()
             .filter(Value::is_object)

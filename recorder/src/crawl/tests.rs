@@ -222,6 +222,18 @@ fn a_device_that_is_busy_or_silent_is_left_alone() {
 }
 
 #[test]
+fn a_resource_with_an_invalid_byte_is_left_out_and_named() {
+    let body = b"{\"Id\":\"1\",\n\"Name\":\"K\xf6ln\"}".to_vec();
+    let service = ScriptedService::new(&["/redfish/v1/Systems/1"])
+        .answering("Systems/1", Response { body, ..Response::new(200) });
+
+    let warnings = service.crawl(false, 0).0.unwrap().warnings.join("\n");
+
+    let cause = "left out (1): /redfish/v1/Systems/1 (line 2 has a byte that is not valid UTF-8)";
+    assert!(warnings.contains(cause), "{warnings}");
+}
+
+#[test]
 fn pages_in_a_circle_end() {
     let mut page = links(&[]);
     page[NEXT_PAGE] = "/redfish/v1/Systems".into();

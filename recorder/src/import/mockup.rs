@@ -55,6 +55,14 @@ pub enum MockupError {
     /// There is no resource, and these files cannot be parsed.
     #[error("the mockup contains invalid JSON; correct {0}")]
     Damaged(String),
+    /// A value has a byte that is not valid in the encoding of its file.
+    #[error("{file}:{line}: {}", fencelab_base::encoding::INVALID_BYTE)]
+    InvalidByte {
+        /// The name of the file within the mockup.
+        file: String,
+        /// The number of the line, from 1.
+        line: usize,
+    },
     /// There are several services, for example in DMTF's own bundle.
     #[error("the mockup contains {} Redfish services; import one of these folders: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
@@ -78,7 +86,8 @@ pub enum MockupError {
 pub fn read(path: &Path, secrets: &SecretScan) -> Result<RedfishMockup, MockupError> {
     let mut remarks = Remarks::default();
     let mut found = Vec::new();
-    files::read(path, &mut |name, bytes| found.extend(documents::read(name, bytes, &mut remarks)))?;
+    files::read(path, &mut |name, bytes| found.push(documents::read(name, bytes, &mut remarks)))?;
+    let mut found = Vec::from_iter(found.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten());
     let mut credit = None;
     for document in &mut found {
         // A real service does not send this property.

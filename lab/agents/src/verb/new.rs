@@ -153,6 +153,9 @@ fn piped_options(command: &[String]) -> Result<String, VerbError> {
             "standard input is too long for the options of an agent",
         ));
     }
+    if let Some(reason) = fencelab_base::input::packed_file_error(&input) {
+        return Err(VerbError::new(ExitKind::Input, format!("cannot read standard input: {reason}")));
+    }
     if let Some(line) = fencelab_base::encoding::find_invalid_line(&input) {
         let message = format!("standard input:{line}: {}", fencelab_base::encoding::INVALID_BYTE);
         return Err(VerbError::new(ExitKind::Input, message));

@@ -9,6 +9,7 @@ mod causes;
 mod clock;
 mod consoles;
 mod contribute;
+mod encodings;
 #[path = "../../../tests/fixture/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "each test program uses a part of it")]
 mod fixture;

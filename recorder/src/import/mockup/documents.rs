@@ -1,9 +1,10 @@
 //! Finds the resources in one file, which may hold one of them, or many in lists, maps and saved exchanges.
 
-use fencelab_base::encoding::{INVALID_BYTE, decode, has_invalid_byte};
+use fencelab_base::encoding::{decode, find_invalid_line, has_invalid_byte};
 use fencelab_base::text::{JsonLines, TextNotes};
 use serde_json::{Map, Value};
 
+use super::MockupError;
 use super::address::{self, ID, ROOT};
 use super::remarks::{Remark, Remarks};
 
@@ -88,22 +89,30 @@ fn is_error(fields: &Map<String, Value>) -> bool {
     (has_error || has_error_type) && !fields.contains_key("Id") && !fields.contains_key("Members")
 }
 
-/// Returns the documents of a file.
-pub(super) fn read(name: &str, bytes: &[u8], remarks: &mut Remarks) -> Vec<SavedDocument> {
+/// Returns the documents of a file. One with an invalid byte is refused, because the device would serve a wrong value.
+pub(super) fn read(
+    name: &str,
+    bytes: &[u8],
+    remarks: &mut Remarks,
+) -> Result<Vec<SavedDocument>, MockupError> {
     if SIDE_FILES.contains(&name.rsplit('/').next().unwrap_or(name)) {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    let (ParsedFile { values, error, .. }, notes) = parse_file(bytes);
+    let (ParsedFile { values, invalid, error, .. }, notes) = parse_file(bytes);
     remarks.add_warnings(notes.warnings(name));
     let mut search = DocumentSearch { file: name, found: Vec::new(), errors: 0, remarks };
     let origin = if values.len() == 1 { DocumentOrigin::File } else { DocumentOrigin::List };
     values.into_iter().for_each(|value| search.visit(value, &origin));
+    // A valid file may contain U+FFFD itself.
+    if let Some(line) = invalid.filter(|_| !search.found.is_empty() && find_invalid_line(bytes).is_some()) {
+        return Err(MockupError::InvalidByte { file: name.to_owned(), line });
+    }
     match error {
         Some(error) => search.remarks.add(Remark::NoJson, &format!("{name} ({error})")),
         None if search.found.is_empty() && search.errors == 0 => search.remarks.add(Remark::Unplaced, name),
         None => {}
     }
-    search.found
+    Ok(search.found)
 }
 
 /// The JSON in a file.
@@ -112,8 +121,8 @@ struct ParsedFile {
     values: Vec<Value>,
     /// The numbers of the lines between the values that are no headings or header fields.
     unknown: Vec<usize>,
-    /// The numbers of the lines in which a value has an invalid byte.
-    invalid: Vec<usize>,
+    /// The number of the first line in which a value has an invalid byte.
+    invalid: Option<usize>,
     /// The line and the cause of the first error.
     error: Option<String>,
 }
@@ -133,9 +142,8 @@ fn parse(text: &str) -> ParsedFile {
         let length = match parsed {
             Some(Ok(value)) => {
                 file.values.push(value);
-                let lines = (line..).zip(rest[..stream.byte_offset()].lines());
-                file.invalid
-                    .extend(lines.filter(|(_, text)| has_invalid_byte(text)).map(|(number, _)| number));
+                let invalid = rest[..stream.byte_offset()].lines().position(has_invalid_byte);
+                file.invalid = file.invalid.or(invalid.map(|offset| line + offset));
                 is_in_head = false;
                 rest.len() - rest[stream.byte_offset()..].trim_start().len()
             }
@@ -171,7 +179,6 @@ fn parse_file(bytes: &[u8]) -> (ParsedFile, TextNotes) {
         (text, notes) = JsonLines::read(bytes);
         file = parse(&decode(&text));
     }
-    file.invalid.iter().for_each(|line| notes.add(INVALID_BYTE, *line));
     if !file.values.is_empty() {
         file.unknown.iter().for_each(|line| notes.add("this line is not JSON, and is left out", *line));
     }

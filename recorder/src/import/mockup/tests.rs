@@ -292,12 +292,21 @@ fn a_collection_that_leads_to_no_saved_member_lists_the_saved_ones() {
 }
 
 #[test]
-fn a_value_with_an_invalid_byte_gets_a_warning() {
+fn a_value_with_an_invalid_byte_is_refused() {
     let folder = write_files(&[("index.json", SERVICE)]);
     let system = b"{\"@odata.id\":\"/redfish/v1/Systems/1\",\n\"Name\":\"K\xf6ln\"}";
     std::fs::write(folder.path().join("system.json"), system).unwrap();
 
-    let warnings = imported(folder.path()).unwrap().warnings.join("; ");
+    let error = imported(folder.path()).err().unwrap().to_string();
 
-    assert!(warnings.contains("system.json:2: this line has a byte that is not valid UTF-8"), "{warnings}");
+    assert!(error.starts_with("system.json:2: this line has a byte that is not valid UTF-8"), "{error}");
+}
+
+#[test]
+fn a_valid_replacement_character_and_an_invalid_byte_outside_the_resources_do_no_harm() {
+    let system = "{\"@odata.id\":\"/redfish/v1/Systems/1\",\"Name\":\"K\u{fffd}ln\"}";
+    let folder = write_files(&[("index.json", SERVICE), ("system.json", system)]);
+    std::fs::write(folder.path().join("README"), b"Saved in K\xf6ln\n").unwrap();
+
+    assert!(imported(folder.path()).is_ok());
 }
