@@ -44,7 +44,7 @@ pub(crate) struct PropertyDefinition {
     pub(crate) advice: &'static [AdviceRow],
     /// Whether the terminal shows the evidence of a lie. The other fields suffice only if the lie is about the state of a plug.
     pub(crate) shows_evidence_of_lies: bool,
-    /// Why its findings get no reproducer, in words that follow its name. Use `None` only if `lab/agents/src/reproducer/rules.rs` has a
+    /// Why its findings get no reproducer, in words that follow its name. Use `None` only if `suites/reproduce/src/rules.rs` has a
     /// rule for it, or if the general rules for the classes of its breaches judge the same.
     pub(crate) why_no_reproducer: Option<&'static str>,
 }
