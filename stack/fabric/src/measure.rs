@@ -6,6 +6,7 @@ mod environment;
 mod kernel_time;
 mod latency;
 mod load;
+mod port_counters;
 mod usage;
 
 pub use crate::interface::NetworkInterface;
@@ -17,4 +18,5 @@ pub(crate) use kernel_time::KernelTime;
 pub use kernel_time::ProcessorAccount;
 pub use latency::{LatencyHistogram, LatencyQuantiles};
 pub use load::MachineCpuTime;
+pub use port_counters::PortCounters;
 pub use usage::ResourceUsage;

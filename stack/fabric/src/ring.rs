@@ -150,6 +150,9 @@ pub struct RingStatistics {
     pub malformed: u64,
     /// Messages that no member of a new ring had.
     pub lost: u64,
+    /// How often a packet was missing here when the token arrived.
+    #[serde(default)]
+    pub missed: u64,
 }
 
 impl RingStatistics {
@@ -166,6 +169,7 @@ impl RingStatistics {
             rings: self.rings - start.rings,
             malformed: self.malformed - start.malformed,
             lost: self.lost - start.lost,
+            missed: self.missed - start.missed,
         }
     }
 }

@@ -114,8 +114,14 @@ pub struct TransportCounters {
     /// Whether the device has no counter for that, so that `rnr` means nothing.
     #[serde(default)]
     pub is_rnr_unknown: bool,
-    /// Segments or packets that the transport retransmitted.
+    /// Segments that the transport's own connections retransmitted.
     pub retransmits: u64,
+    /// The node to which most of them went, with their number.
+    #[serde(default)]
+    pub worst_receiver: Option<(NodeId, u64)>,
+    /// Packets that its RDMA port retransmitted, for any program.
+    #[serde(default)]
+    pub port_retransmits: u64,
     /// Links that were lost and reconnected.
     pub reconnects: u64,
 }

@@ -147,11 +147,13 @@ impl NodeWorker {
                     let opened = self.opened.insert(UnlinkedMember::open(kind, &options)?);
                     (opened.address(), opened.endpoint())
                 };
+                let rdma_port = endpoint.as_ref().map(|end| (end.device.as_str(), end.port));
+                let environment = Box::new(measure::environment(ip).with_port_counters(rdma_port));
                 Ok(NodeAnswer::Opened {
                     address,
                     device: endpoint.as_ref().map(|endpoint| endpoint.device.clone()),
                     endpoint,
-                    environment: Box::new(measure::environment(ip)),
+                    environment,
                     work: MachineCpuTime::read(parent_id()),
                     revision: REVISION,
                 })

@@ -72,7 +72,7 @@ fn change_chart(figure: &KeyComparison) -> Html {
 
 /// Draws the very runs that the headline is about.
 fn gain_charts(gains: &RdmaGains) -> Html {
-    html! { @for gain in gains.leading().into_iter().take(2) { (titled_bars(&gain.title, &gain_bars(gain), gain.unit)) } }
+    html! { @for gain in gains.leading().into_iter().take(4) { (titled_bars(&gain.title, &gain_bars(gain), gain.unit)) } }
 }
 
 fn gain_bars(gain: &NeedGain) -> Vec<ChartBar> {

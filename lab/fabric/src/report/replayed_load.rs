@@ -8,7 +8,7 @@ use fencelab_fabric::judge::replayed_case;
 use super::{format_number, name};
 
 /// The figures that are shown, with short titles. The page draws the first ones that a replay has.
-const SHOWN: [(&str, &str); 12] = [
+const SHOWN: [(&str, &str); 13] = [
     ("transfer_p50_us", "delay p50 us"),
     ("rtt_avg_us", "round trip us"),
     ("rotation_p50_us", "rotation p50 us"),
@@ -20,6 +20,7 @@ const SHOWN: [(&str, &str); 12] = [
     ("rotation_p99_us", "rotation p99 us"),
     ("retransmits", "resent"),
     ("transport_retransmits", "packets resent"),
+    ("port_retransmits", "resent by the port"),
     ("runtime_s", "seconds"),
 ];
 

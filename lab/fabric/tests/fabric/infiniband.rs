@@ -239,6 +239,26 @@ fn where_binding_is_refused_the_routes_decide_whether_the_gain_is_known() {
 }
 
 #[test]
+fn a_rising_error_counter_names_its_port_and_a_neighbour_loses_nothing_of_ours() {
+    let (mut hosts, port) = with_ipoib();
+    hosts.write_all(&port.folder(), &[("counters/symbol_error", "7"), ("hw_counters/packet_seq_err", "0")]);
+    let file = format!("b/{}/counters/symbol_error", port.folder());
+    hosts.keep_running_on(1, &format!("echo $(($(cat {file}) + 1)) >new; mv new {file}; sleep 0.1"));
+    hosts.add_lossy_neighbour(0, [port].into_iter());
+    // The kernel sends a first segment again after a second.
+    hosts.prepare_on(0, "sleep 1");
+
+    let (report, text) = hosts.measure(&format!("{SHORT} --transport rc,ipoib"), 0);
+
+    assert_has(&text, "Check the cable at port 1 of mlx5_0 on b: symbol_error rose by");
+    assert!(!text.contains("mlx5_0 on a"), "{text}");
+    assert_has(&text, "That counter belongs to the whole port");
+    let tcp = report["transports"].as_array().unwrap().iter().find(|row| row["kind"] == "tcp").unwrap();
+    // A late answer can make TCP repeat one of ours.
+    assert!(tcp["pairs"][0]["runs"][0]["lost"].as_u64().unwrap() < 3, "{}", tcp["pairs"]);
+}
+
+#[test]
 fn the_check_names_hosts_without_an_adapter() {
     assert_has(&MadeUpHosts::new().bench("--check").stdout, "b has no RDMA adapter");
 }

@@ -93,6 +93,7 @@ pub const FIGURES: &[FigureDefinition] = &[
     less("token_losses", "tokens lost", ""),
     less("token_retransmits", "tokens sent again", ""),
     less("transport_retransmits", "sent again by the transport", ""),
+    less("port_retransmits", "sent again by the whole port, for any program", ""),
     less("rnr", "receiver not ready", ""),
     less("reconnects", "reconnects", ""),
     less("changes", "changes of membership", ""),

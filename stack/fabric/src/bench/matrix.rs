@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::BenchPlan;
 use super::host_pair::{AloneRuns, HostPair, MessageCount, PairProbe, PairRun, PingRun, rounds};
 use super::linked_nodes::LinkedNodes;
-use super::pairs::run_ping_pong;
+use super::pairs::{own_retransmits, run_ping_pong};
 use super::progress::ProgressTracker;
 use super::report::{FabricReport, RunFigures};
 use super::session::BenchSession;
@@ -148,6 +148,7 @@ pub(super) fn measure_alone(
 }
 
 /// Sends one message over each link that has worked so far. A link that has died since its round would go unseen otherwise.
+/// This also reads the error counters of the ports for the last time.
 ///
 /// # Errors
 /// A node cannot be started or reached.
@@ -160,36 +161,44 @@ pub(super) fn check_links(plan: &BenchPlan, report: &mut FabricReport) -> Result
             let mut threads = Vec::new();
             for nodes in round.iter().copied() {
                 let subjects = report.working_subjects(&plan.matrix_subjects(), nodes);
-                threads.push(scope.spawn(move || failed_links(plan, nodes, &subjects)));
+                threads.push(scope.spawn(move || check_pair(plan, nodes, &subjects)));
             }
             threads.into_iter().map(join).collect()
         });
-        for (nodes, failures) in round.into_iter().zip(checked) {
-            for (subject, error) in failures? {
-                report.add_pair_failure(subject, nodes, &error);
+        for (nodes, links) in round.into_iter().zip(checked) {
+            for (subject, link) in links? {
+                match link {
+                    Ok(linked) => linked.iter().for_each(|linked| report.record_port_errors(linked)),
+                    Err(error) => report.add_pair_failure(subject, nodes, &error),
+                }
             }
         }
     }
     Ok(())
 }
 
-fn failed_links(
+/// A transport, with what its nodes have opened or why it has failed.
+type CheckedLink = (BenchSubject, Result<Option<LinkedNodes>, Error>);
+
+fn check_pair(
     plan: &BenchPlan,
     nodes: [NodeId; 2],
     subjects: &[BenchSubject],
-) -> Result<Vec<(BenchSubject, Error)>, Error> {
-    let mut failures = Vec::new();
+) -> Result<Vec<CheckedLink>, Error> {
+    let mut links = Vec::new();
     let mut idle_group = None;
     for subject in subjects.iter().copied() {
         let mut group = idle_group.take().map_or_else(|| plan.start_nodes(&nodes), Ok)?;
         let mut pair = RunningPair { plan, nodes, subject, group: &mut group, linked: None };
-        match pair.ping(PingPongLoad { iterations: 1, warm_up: 0, ..PING_PONG }) {
+        let link = pair.ping(PingPongLoad { iterations: 1, warm_up: 0, ..PING_PONG }).map(|_| pair.linked);
+        match link {
             Ok(_) => idle_group = Some(group),
             Err(Error::Stopped) => return Err(Error::Stopped),
-            Err(error) => failures.push((subject, error)),
+            Err(_) => {}
         }
+        links.push((subject, link));
     }
-    Ok(failures)
+    Ok(links)
 }
 
 /// Starts the nodes of a pair, and sends each of their runs. The transports take turns, and one that fails drops out.
@@ -345,7 +354,7 @@ pub(super) fn answered(asker: &PingPongResult) -> Result<LatencyQuantiles, Error
 fn count(asker: &PingPongResult, answerer: &PingPongResult) -> MessageCount {
     MessageCount {
         messages: 2 * (asker.latency.count() + asker.lost),
-        lost: asker.lost + asker.counters.retransmits + answerer.counters.retransmits,
+        lost: asker.lost + own_retransmits(asker, answerer),
     }
 }
 

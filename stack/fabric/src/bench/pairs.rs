@@ -14,6 +14,8 @@ use crate::transport::{Error, NodeId};
 
 /// A time limit that no run reaches.
 pub(super) const RUN_LIMIT: Duration = Duration::from_secs(120);
+/// RC repeats a lost message of a ping-pong after 67 ms. Half of such a round trip takes at least these nanoseconds.
+const REPEATED_NS: u64 = 30_000_000;
 
 /// Does all runs. The transports take turns, so that changes on the machine affect all of them alike.
 pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
@@ -69,6 +71,16 @@ pub(super) fn run_ping_pong(
     Ok((initiator, group.answer(load.peer, RUN_LIMIT, result)?))
 }
 
+/// Returns how many messages of a ping-pong were sent again.
+///
+/// An RDMA port counts the retransmissions of all programs. Only as many of them are ours as messages have waited for one.
+pub(super) fn own_retransmits(asker: &PingPongResult, answerer: &PingPongResult) -> u64 {
+    let of_ports = asker.counters.port_retransmits + answerer.counters.port_retransmits;
+    asker.counters.retransmits
+        + answerer.counters.retransmits
+        + of_ports.min(asker.latency.count_from(REPEATED_NS))
+}
+
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
 fn ping_pong(plan: &BenchPlan, group: &mut NodeGroup, bytes: usize) -> Result<RunFigures, Error> {
     let load = PingPongLoad {
@@ -95,5 +107,22 @@ fn ping_pong(plan: &BenchPlan, group: &mut NodeGroup, bytes: usize) -> Result<Ru
     run.put("switches", (initiator.usage.waits + responder.usage.waits) as f64 / messages);
     run.put("lost", initiator.lost as f64);
     run.put_counters(&[initiator.counters, responder.counters]);
+    run.put("transport_retransmits", own_retransmits(&initiator, &responder) as f64);
     Ok(run)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_retransmission_of_the_port_is_ours_only_if_a_message_has_waited_for_it() {
+        let count = |port_retransmits, one_way_ms: &[u64]| {
+            let (mut asker, mut answerer) = (PingPongResult::default(), PingPongResult::default());
+            one_way_ms.iter().for_each(|milliseconds| asker.latency.record(milliseconds * 1_000_000));
+            answerer.counters.port_retransmits = port_retransmits;
+            own_retransmits(&asker, &answerer)
+        };
+        assert_eq!([count(50, &[1, 2]), count(50, &[1, 34, 34]), count(0, &[34])], [0, 2, 0]);
+    }
 }

@@ -14,7 +14,7 @@ use super::{BenchPlan, detection, locks, matrix, one_sided, pairs, rings, stream
 use crate::transport::{Error, NodeId};
 
 /// The most series in which a measurement is repeated.
-const SERIES_MAX: usize = 3;
+const SERIES_MAX: usize = 6;
 /// The most runs of one series.
 const SERIES_RUNS: usize = 5;
 

@@ -11,6 +11,7 @@ use super::host_pair::HostPair;
 use super::linked_nodes::LinkedNodes;
 use super::load_kind::CaseKey;
 pub use super::load_kind::LoadKind;
+use super::port_errors::PortErrors;
 use super::recorded::RecordedFigures;
 use super::subject::BenchSubject;
 use super::timeout::RAISE_FACTOR;
@@ -69,6 +70,9 @@ pub struct FabricReport {
     pub clock_error_us: f64,
     /// What was measured, for each transport and way of waiting.
     pub transports: Vec<TransportResults>,
+    /// The error counters of the ports that were used, from version 2.1 on.
+    #[serde(default)]
+    pub port_errors: Vec<PortErrors>,
     /// The results of perftest and qperf that were given as a baseline.
     #[serde(default)]
     pub other_tools: Vec<ToolResult>,
@@ -188,6 +192,9 @@ pub struct RunFigures {
     pub figures: BTreeMap<String, f64>,
     /// All quantiles of what was timed, in microseconds.
     pub quantiles: BTreeMap<String, LatencyQuantiles>,
+    /// For a ring that has lost packets, how many each node has missed, from version 2.1 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed: Vec<u64>,
 }
 
 /// The result of a search for the lowest token timeout that holds.
@@ -305,7 +312,7 @@ impl DetectionTimes {
 
 impl FabricReport {
     /// The version of the format that is written. The measurements of 1.x can still be compared with it.
-    pub const FORMAT: &str = "2.0";
+    pub const FORMAT: &str = "2.1";
 
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
@@ -326,6 +333,7 @@ impl FabricReport {
             planned_comparisons: None,
             clock_error_us: 0.0,
             transports: Vec::new(),
+            port_errors: Vec::new(),
             other_tools: Vec::new(),
             recorded: None,
             broken_off: None,
@@ -380,8 +388,9 @@ impl FabricReport {
         {
             let (known, before) = self.machines.entry(*node).or_insert_with(|| (machine.clone(), *cpu_time));
             let others_busy = cpu_time.zip(*before).and_then(|(now, before)| now.others_since(&before));
-            *known = MachineEnvironment { others_busy, ..machine.clone() };
+            *known = MachineEnvironment { others_busy, port_counters: Vec::new(), ..machine.clone() };
         }
+        self.record_port_errors(linked);
         self.environments = (0..).map_while(|node| Some(self.machines.get(&node)?.0.clone())).collect();
         self.results_mut(subject).may_leave_interface |= linked.transport.may_leave_interface;
 
@@ -516,6 +525,9 @@ impl RunFigures {
             self.put("rnr", sum(|counters| counters.rnr));
         }
         self.put("transport_retransmits", sum(|counters| counters.retransmits));
+        if counters.iter().any(|counters| counters.port_retransmits > 0) {
+            self.put("port_retransmits", sum(|counters| counters.port_retransmits));
+        }
         self.put("reconnects", sum(|counters| counters.reconnects));
     }
 }

@@ -257,7 +257,18 @@ fn run_figures(results: &[RingResult], offer: &OfferedLoad) -> RunFigures {
         run.put_counters(&results.iter().map(|result| result.counters).collect::<Vec<_>>());
     }
     run.put("changes", sum(&|result| result.changes as f64));
+    run.missed = missed_packets(results);
     run
+}
+
+/// Returns how many packets each node has missed, whether the ring or the transport has sent them again.
+fn missed_packets(results: &[RingResult]) -> Vec<u64> {
+    let of_node = |(node, result): (NodeId, &RingResult)| {
+        let resent = results.iter().filter_map(|sender| sender.counters.worst_receiver);
+        result.tally.missed + resent.filter(|(to, _)| *to == node).map(|(_, count)| count).sum::<u64>()
+    };
+    let missed = Vec::from_iter(results.iter().enumerate().map(of_node));
+    if missed.iter().all(|count| *count == 0) { Vec::new() } else { missed }
 }
 
 /// Returns the quantiles of one histogram over all nodes.

@@ -118,6 +118,7 @@ impl CorosyncDaemon {
             tokens: counter("orf_token_rx")?,
             // corosync does not count these.
             token_retransmits: 0,
+            missed: 0,
             token_losses: losses.into_iter().map(counter).sum::<Result<u64, Error>>()?,
             sent: counter("mcast_tx")?,
             retransmits: counter("mcast_retx")?,

@@ -9,7 +9,7 @@ use super::gains::RdmaGains;
 use super::key_figures::{KEY_FIGURES, KeyKind};
 use super::matrix::HostMatrix;
 use super::verdict::FabricVerdict;
-use super::{busy_warning, format_number, leading_transports, never_settled, replay, shared_cases};
+use super::{busy_warning, format_number, leading_transports, never_settled, ports, replay, shared_cases};
 
 /// One sentence, its reasons, and what limits it.
 #[derive(Serialize)]
@@ -33,7 +33,8 @@ impl FabricAnswer {
             if comparison.only_pair.is_some() {
                 cautions.splice(..0, HostMatrix::all(report).iter().flat_map(HostMatrix::findings));
             }
-            return Self { headline: comparison.headline(), reasons: comparison.reasons(), cautions };
+            let reasons = [comparison.reasons(), ports::cable_errors(report)].concat();
+            return Self { headline: comparison.headline(), reasons, cautions };
         }
 
         cautions.extend(HostMatrix::all(report).iter().flat_map(HostMatrix::suspicions));
@@ -47,7 +48,7 @@ impl FabricAnswer {
         let after_headline = if HostMatrix::is_pair_atypical(report) { 0 } else { first.len().min(2) };
         first.splice(
             after_headline..after_headline,
-            HostMatrix::all(report).iter().flat_map(HostMatrix::findings),
+            HostMatrix::all(report).iter().flat_map(HostMatrix::findings).chain(ports::cable_errors(report)),
         );
         let mut sentences = first.into_iter().chain(timeout_advice(report)).chain(ranges);
         let headline = sentences.next().unwrap_or_else(|| String::from("There are no results."));
@@ -70,6 +71,7 @@ fn cautions(report: &FabricReport) -> Vec<String> {
     cautions.extend(busy_warning(report));
     cautions.extend(unsettled_warning(report));
     cautions.extend(replay::notes(report));
+    cautions.extend(ports::retransmission_notes(report));
     cautions
 }
 
@@ -95,7 +97,8 @@ fn about_rdma(report: &FabricReport) -> Vec<String> {
         return sentences;
     }
 
-    let others = RdmaGains::all(report).into_iter().skip(usize::from(main.is_some()));
+    let others =
+        RdmaGains::all(report).into_iter().filter(|it| !main.as_ref().is_some_and(|main| main.covers(it)));
     sentences.extend(others.map(|gains| format!("{}: {}.", gains.title(), gains.summary())));
     sentences
 }

@@ -1,7 +1,7 @@
-//! Decides whether a time or a rate has changed.
+//! Decides by its best run whether a time or a rate has changed.
 //!
-//! Other work only makes a run slower. One good run therefore proves that the link is sound, while any number of bad
-//! runs proves nothing until the machines are known to have been fast enough.
+//! Other work only makes a run slower, so the best run shows the link even where the processors set the pace. Any number
+//! of bad runs proves nothing until the machines are known to have been fast enough. [`super::every_run`] judges the rest.
 
 use fencelab_base::statistics::{RUNS_MIN, median};
 use serde::Serialize;
@@ -65,7 +65,7 @@ pub(super) enum HostEvidence {
         /// Whether sockets have stood in for RDMA, which may need more of the processors than they do.
         is_stand_in: bool,
     },
-    /// They may have been busy, and there is no control. The runs themselves may suggest that the processors set the pace.
+    /// There is no control. The runs themselves may suggest that busy processors set the pace.
     Unknown { points_to_processors: bool },
 }
 
@@ -86,11 +86,33 @@ pub(super) struct Judgement {
     pub(super) busy_hosts: Vec<String>,
     /// Whether it is worse by more than its runs scatter, so that further runs are unlikely to recover.
     pub(super) is_clear: bool,
+    /// Whether it is worse, and has been repeated often enough.
+    pub(super) is_final: bool,
+    /// Whether further runs would show if its slow runs are a fault. It may pass meanwhile.
+    pub(super) needs_runs: bool,
+    /// The indexes of its slow runs, if it is worse by a fault that comes and goes.
+    pub(super) slow_runs: Vec<usize>,
 }
 
 impl Judgement {
     pub(super) fn plain(change: FabricChange) -> Self {
-        Self { change, busy_hosts: Vec::new(), is_clear: false }
+        Self {
+            change,
+            busy_hosts: Vec::new(),
+            is_clear: false,
+            is_final: false,
+            needs_runs: false,
+            slow_runs: Vec::new(),
+        }
+    }
+
+    /// Combines the verdict on the best run with that on all runs. The graver one counts.
+    pub(super) fn and(self, by_every_run: Self) -> Self {
+        if by_every_run.change == FabricChange::Worse {
+            return by_every_run;
+        }
+        let needs_runs = by_every_run.needs_runs && self.change != FabricChange::Worse;
+        Self { change: self.change.min(by_every_run.change), needs_runs, ..self }
     }
 
     pub(super) fn passes(&self) -> bool {
@@ -135,30 +157,34 @@ impl CostTarget {
     }
 
     /// Returns by how much the fastest message has become slower, if that is a change.
-    fn rise_of_fastest(self, now: &FigureRuns) -> Option<f64> {
-        let (before, fastest) = (self.fastest?, now.fastest.iter().copied().reduce(f64::min)?);
-        (fastest > self.limit(before)).then_some(fastest - before)
+    pub(super) fn rise_of_fastest(self, fastest: f64) -> Option<f64> {
+        self.fastest.filter(|before| fastest > self.limit(*before)).map(|before| fastest - before)
+    }
+
+    /// The same for the fastest message of all runs.
+    fn least_rise(self, now: &FigureRuns) -> Option<f64> {
+        self.rise_of_fastest(now.fastest.iter().copied().reduce(f64::min)?)
     }
 
     /// Returns whether the fastest messages are known, and as fast as before.
     pub(super) fn keeps_fastest(self, now: &FigureRuns) -> bool {
-        self.fastest.is_some() && !now.fastest.is_empty() && self.rise_of_fastest(now).is_none()
+        self.fastest.is_some() && !now.fastest.is_empty() && self.least_rise(now).is_none()
     }
 
-    /// Returns whether a host was too fast to have caused the change.
-    fn clears(self, control: &HostControl, now: &FigureRuns) -> bool {
-        let best = best_run(&now.costs);
+    /// Returns whether a host was too fast to have caused a cost, or a rise of the fastest message.
+    pub(super) fn clears(self, control: &HostControl, cost: f64, rise_of_fastest: Option<f64>) -> bool {
         if self.kind == CostKind::Rate {
-            return best >= HEADROOM * control.usual;
+            return cost >= HEADROOM * control.usual;
         }
         // A usual message may wait for the host as long as the slowest one over loopback. The fastest one does not wait.
-        let is_usual_late = !self.accepts(best) && best - self.usual >= HEADROOM * control.slowest;
-        is_usual_late || self.rise_of_fastest(now).is_some_and(|rise| rise >= HEADROOM * control.usual)
+        let is_usual_late = !self.accepts(cost) && cost - self.usual >= HEADROOM * control.slowest;
+        is_usual_late || rise_of_fastest.is_some_and(|rise| rise >= HEADROOM * control.usual)
     }
 
     /// Says whether the runs reach the target, and if not, whether the link is at fault.
     pub(super) fn judge(self, now: &FigureRuns, evidence: &HostEvidence) -> Judgement {
-        if self.accepts(best_run(&now.costs)) && self.rise_of_fastest(now).is_none() {
+        let (best, rise) = (best_run(&now.costs), self.least_rise(now));
+        if self.accepts(best) && rise.is_none() {
             return Judgement::plain(FabricChange::Same);
         }
         if now.costs.len() < RUNS_MIN {
@@ -173,11 +199,14 @@ impl CostTarget {
             HostEvidence::Unknown { points_to_processors: false } if is_far => worse,
             HostEvidence::Unknown { .. } => Judgement::plain(FabricChange::Undecided),
             HostEvidence::Controls { hosts, is_busy, is_stand_in } => {
-                let busy = hosts.iter().filter(|control| !self.clears(control, now));
+                let busy = hosts.iter().filter(|control| !self.clears(control, best, rise));
                 let busy_hosts = Vec::from_iter(busy.map(|control| control.host.clone()));
                 if busy_hosts.is_empty() && (is_far || !is_stand_in) {
                     worse
-                } else if *is_busy && self.keeps_fastest(now) {
+                } else if !is_busy {
+                    // A link can be faster than loopback. Idle hosts have no excuse for a fall beyond the scatter.
+                    if is_far { worse } else { Judgement::plain(FabricChange::Undecided) }
+                } else if self.keeps_fastest(now) {
                     // The link is as fast as ever, and the control shows where the other messages have waited.
                     Judgement::plain(FabricChange::Same)
                 } else {
@@ -198,6 +227,13 @@ impl CostTarget {
 
 pub(super) fn best_run(costs: &[f64]) -> f64 {
     costs.iter().copied().fold(f64::INFINITY, f64::min)
+}
+
+/// Returns a value at the end of the best third. One bad host of three spoils two thirds of the pairs, and a busy
+/// machine half of the runs, so the median could be a bad value.
+pub(super) fn good_cost(mut costs: Vec<f64>) -> f64 {
+    costs.sort_by(f64::total_cmp);
+    costs.get(costs.len().saturating_sub(1) / 3).copied().unwrap_or(f64::INFINITY)
 }
 
 /// Returns the best run, without the best tenth. Among many runs, one may be good by luck.
@@ -254,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn one_good_run_is_enough() {
+    fn the_best_run_may_be_a_fifth_slower() {
         assert_eq!(from_100(&[10.0, 20.0, 81.0, 5.0, 9.0], &HostEvidence::Idle).change, Same);
         assert_eq!(from_100(&[10.0, 20.0, 79.0, 5.0, 9.0], &HostEvidence::Idle).change, Worse);
         assert_eq!(from_100(&[200.0; 5], &NO_CONTROL).change, Better);
@@ -266,6 +302,16 @@ mod tests {
 
         let undecided = from_100(&[50.0; 5], &controls(1.0 / 99.0, 0.0));
         assert_eq!((undecided.change, undecided.busy_hosts), (Undecided, vec![String::from("b")]));
+    }
+
+    #[test]
+    fn on_idle_hosts_a_link_is_worse_although_it_is_faster_than_loopback() {
+        let hosts = vec![HostControl { host: String::from("a"), usual: 1.0 / 10.0, slowest: 0.0 }];
+        let evidence = HostEvidence::Controls { hosts, is_busy: false, is_stand_in: false };
+        assert_eq!(from_100(&[50.0; 5], &evidence).change, Worse);
+
+        let scattered = from_100(&[30.0, 40.0, 45.0, 60.0, 75.0], &evidence);
+        assert_eq!((scattered.change, scattered.busy_hosts), (Undecided, Vec::new()));
     }
 
     #[test]

@@ -350,7 +350,7 @@ impl BaselineComparison {
             lines.push(String::from(if self.busy_hosts().is_empty() {
                 "To get a clear result, measure again with --baseline, on idle hosts if you can."
             } else {
-                "To get a clear result, measure again on idle hosts. Loopback must be twice as fast as the link."
+                "To get a clear result, measure again on idle hosts. On busy ones, loopback must be twice as fast as the link."
             }));
         }
         lines

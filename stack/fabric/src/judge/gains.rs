@@ -30,6 +30,9 @@ pub struct RdmaGains {
     /// The adapters of that network, unless IPoIB already says which network it is.
     #[serde(skip)]
     card: Option<String>,
+    /// Whether `needs` also has results with polling, although `waiting` says that the nodes have slept.
+    #[serde(skip)]
+    includes_polling: bool,
 }
 
 /// The kind of IP that RDMA is compared with.
@@ -55,10 +58,40 @@ impl RdmaGains {
         all
     }
 
-    /// Returns the result on the network that was planned to give the answer.
+    /// Returns the result on the network that was planned to give the answer, in both ways of waiting.
     pub fn main(report: &FabricReport) -> Option<Self> {
         let network = report.comparisons().first().filter(|_| !is_infiniband_broken(report))?.network;
-        Self::all(report).into_iter().find(|gains| gains.place.as_ref().map(|(index, _)| *index) == network)
+        let mut all = Self::all(report).into_iter().filter(|gains| gains.network_index() == network);
+        let mut main = all.next()?;
+        if let Some(polled) = all.next() {
+            main.add_polling(polled);
+        }
+        Some(main)
+    }
+
+    fn network_index(&self) -> Option<usize> {
+        self.place.as_ref().map(|(index, _)| *index)
+    }
+
+    /// Adds the latency with polling, which is how perftest measures. The bandwidth is added only if polling changes its
+    /// outcome. The processor time is not, because a node that polls uses all of it.
+    fn add_polling(&mut self, polled: Self) {
+        for mut gain in polled.needs {
+            let Some(index) = self.needs.iter().position(|it| it.need == gain.need) else { continue };
+            let differs = ![self.needs[index].outcome, GainOutcome::Unknown].contains(&gain.outcome);
+            if gain.need == ClusterNeed::Latency || gain.need == ClusterNeed::BulkData && differs {
+                self.needs[index].name_waiting();
+                gain.name_waiting();
+                self.needs.insert(index, gain);
+                self.includes_polling = true;
+            }
+        }
+    }
+
+    /// Returns whether it says all that a summary needs of another result.
+    pub(super) fn covers(&self, other: &Self) -> bool {
+        self.network_index() == other.network_index()
+            && (self.includes_polling || self.waiting == other.waiting)
     }
 
     /// Says why that network has no result.
@@ -147,6 +180,7 @@ impl RdmaGains {
                 .network(first_rdma)
                 .filter(|network| !network.is_ipoib())
                 .map(SharedNetwork::adapters),
+            includes_polling: false,
         })
     }
 
@@ -156,7 +190,7 @@ impl RdmaGains {
             "RDMA{} compared with {}, {}{}",
             self.place.as_ref().map_or_else(String::new, |(_, name)| format!(" on {name}")),
             self.against(),
-            self.waiting.name(),
+            if self.includes_polling { "polled and events" } else { self.waiting.name() },
             if self.emulated { " (EMULATED)" } else { "" }
         )
     }
@@ -174,7 +208,7 @@ impl RdmaGains {
         }
     }
 
-    /// Returns the needs that the first sentence is about: latency and bandwidth, or else all that were measured.
+    /// Returns the needs that the first sentence is about: those of the link, or else all that were measured.
     pub fn leading(&self) -> Vec<&NeedGain> {
         let choices: [fn(&NeedGain) -> bool; 3] =
             [|gain| gain.need.is_of_link() && gain.has_right_size, |gain| gain.has_right_size, |_| true];
@@ -204,11 +238,14 @@ impl RdmaGains {
             Some(if first.is_empty() { last.clone() } else { format!("{} and {last}", first.join(", ")) })
         };
 
+        // "No gain" would be read as the whole answer.
+        let differs =
+            needs.iter().any(|gain| matches!(gain.outcome, GainOutcome::Gains | GainOutcome::Loses));
         let mut clauses = Vec::new();
         for (outcome, verb, words) in [
             (GainOutcome::Gains, "is", "better"),
             (GainOutcome::Loses, "is", "worse"),
-            (GainOutcome::Nothing, "shows", "no gain"),
+            (GainOutcome::Nothing, "shows", if differs { "about the same" } else { "no gain" }),
         ] {
             let start = if clauses.is_empty() { format!("{subject} {verb} ") } else { String::new() };
             clauses.extend(list(outcome).map(|nouns| format!("{start}{words} in {nouns}")));
@@ -273,14 +310,15 @@ fn side<'a>(
     }
 }
 
-/// Returns the name of a need within a sentence. Latency and bandwidth come with both figures.
+/// Returns the name of a need within a sentence. The needs of the link come with both figures.
 fn noun(gain: &NeedGain) -> String {
     let noun = gain.need.definition().noun;
     if !gain.need.is_of_link() {
         return noun.to_owned();
     }
+    let waiting = if gain.names_waiting { format!(" {}", gain.waiting_words()) } else { String::new() };
     format!(
-        "{noun} ({} against {} {})",
+        "{noun}{waiting} ({} against {} {})",
         format_number(gain.rdma.value),
         format_number(gain.ip.value),
         gain.unit

@@ -12,6 +12,9 @@ use crate::bench::{FabricReport, OpenMeasurement, RepeatAdvisor, RepeatStage, Re
 /// verdict is known by then, and one slow switch could otherwise keep a large cluster busy for hours.
 const CLEAR_SUSPECTS_MAX: usize = 4;
 
+/// The series in which a figure can recover. Further ones only count slow runs.
+const RECOVERY_SERIES: usize = 3;
+
 /// The questions that a benchmark has to answer.
 #[derive(Clone, Copy, Default)]
 pub struct FabricGate<'a> {
@@ -52,7 +55,8 @@ impl RepeatAdvisor for FabricGate<'_> {
 }
 
 impl FabricGate<'_> {
-    /// Returns the pairs that stand out. They get one series alone, and those that are sound alone get one in their rounds.
+    /// Returns the pairs that stand out. They get one series alone, or more while their slow runs are counted. Those
+    /// that are sound alone get one series in their rounds.
     fn open_outliers(&self, report: &FabricReport, series: usize) -> Vec<OpenMeasurement> {
         // Each pair is compared with its own past then, and not with the other pairs.
         let has_matrix = |before: &FabricReport| before.transports.iter().any(|row| !row.pairs.is_empty());
@@ -60,8 +64,11 @@ impl FabricGate<'_> {
             return Vec::new();
         }
         let suspects = HostMatrix::all(report).into_iter().flat_map(HostMatrix::into_suspects);
-        let open = suspects.map(|suspect| suspect.measurement);
-        open.filter(|it| series == usize::from(matches!(it.what, Repeatable::Round(_)))).collect()
+        let is_due = |suspect: &Suspect| {
+            suspect.needs_runs
+                || series == usize::from(matches!(suspect.measurement.what, Repeatable::Round(_)))
+        };
+        suspects.filter(is_due).map(|suspect| suspect.measurement).collect()
     }
 
     fn open_figures(&self, report: &FabricReport, series: usize) -> Vec<OpenMeasurement> {
@@ -85,11 +92,12 @@ impl FabricGate<'_> {
 fn worth_repeating(suspects: Vec<Suspect>, series: usize) -> Vec<OpenMeasurement> {
     let mut open = Vec::new();
     let mut clear_count = 0;
-    for Suspect { measurement, is_clear } in suspects {
+    for Suspect { measurement, is_clear, needs_runs } in suspects {
         clear_count += usize::from(is_clear);
         let has_had_enough = match measurement.what {
             Repeatable::TimeoutSearch => series > 0,
-            _ => series > 0 && is_clear && clear_count > CLEAR_SUSPECTS_MAX,
+            _ if needs_runs => false,
+            _ => series >= RECOVERY_SERIES || series > 0 && is_clear && clear_count > CLEAR_SUSPECTS_MAX,
         };
         if !has_had_enough {
             open.push(measurement);

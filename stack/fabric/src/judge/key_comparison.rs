@@ -4,13 +4,17 @@ use fencelab_base::statistics::median;
 use serde::Serialize;
 
 use super::change::{CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, Judgement, TOLERANCE};
+use super::every_run::OtherRuns;
 use super::evidence;
 use super::key_figures::{KeyFigure, KeyKind, losses};
 use super::loss::LossCount;
 use super::measured::{MeasuredTransport, Suspect, is_overworked};
+use super::place::lossy_receiver;
 use super::wording::list;
 use super::{format_number, same_case};
-use crate::bench::{DetectionTimes, FabricReport, MeasuredCase, Repeatable, SafeTimeout, TransportResults};
+use crate::bench::{
+    DetectionTimes, FabricReport, LoadKind, MeasuredCase, Repeatable, SafeTimeout, TransportResults,
+};
 
 /// The comparison of one key figure of one transport.
 #[derive(Serialize)]
@@ -32,11 +36,13 @@ pub struct KeyComparison {
     pub baseline_runs: Vec<f64>,
     /// The value of each run now.
     pub runs: Vec<f64>,
-    /// The hosts at which a figure of the matrix is worse.
+    /// The indexes of the slow runs, if the fault comes and goes. `now` is then their median.
+    pub(super) slow_runs: Vec<usize>,
+    /// The hosts at which it is worse, if that is known.
     pub(super) hosts: Vec<String>,
     /// The hosts that were too slow over loopback to tell whether the link is at fault.
     pub(super) busy_hosts: Vec<String>,
-    /// Where a figure of the matrix is worse, in words.
+    /// The same in words.
     #[serde(skip)]
     pub(super) place: Option<String>,
     #[serde(skip)]
@@ -66,13 +72,18 @@ impl<'a> ComparedTransport<'a> {
             _ => self.judge_costs(key, old_case, case)?,
         };
 
-        Some(KeyComparison {
+        let loses_more = matches!(key.kind, KeyKind::Loss { .. }) && judgement.change == FabricChange::Worse;
+        let receiver = lossy_receiver(&self.now.hosts, case).filter(|_| loses_more);
+        let figure = KeyComparison {
+            hosts: Vec::from_iter(receiver.cloned()),
+            place: receiver.map(|host| format!("for the packets that {host} receives")),
             baseline: key.value(old_case, old_settings)?,
             now: key.value(case, settings)?,
             baseline_runs: key.runs(old_case, old_settings),
             runs: key.runs(case, settings),
             ..self.figure(judgement, Repeatable::Case(case.key())).named(key.name, key.title(case), key.unit)
-        })
+        };
+        Some(figure.showing_slow_runs())
     }
 
     fn judge_costs(self, key: &KeyFigure, old_case: &MeasuredCase, case: &MeasuredCase) -> Option<Judgement> {
@@ -81,15 +92,26 @@ impl<'a> ComparedTransport<'a> {
         let target = CostTarget::of_baseline(key.cost_kind(measured), &before)?;
 
         let what = Repeatable::Case(case.key());
+        let has_spare_time = waits_for_link(old_case) && waits_for_link(case);
         let evidence = match key.kind {
             KeyKind::Time { distribution, .. } => {
                 measured.evidence(&what, false, |control| measured.time_costs(control, distribution))
             }
-            _ => measured.evidence(&what, !(waits_for_link(old_case) && waits_for_link(case)), |control| {
+            _ => measured.evidence(&what, !has_spare_time, |control| {
                 Some([key.cost(key.value(control, settings)?); 2])
             }),
         };
-        Some(target.compare(&before, &now, &evidence))
+
+        let is_stream = matches!(case.load, LoadKind::Stream | LoadKind::WriteStream | LoadKind::ReadStream);
+        let rule =
+            measured.run_rule(target, is_stream && measured.may_wait_for_link(case.bytes, has_spare_time));
+        let others = |depth: usize| OtherRuns { before: rule.count(&before)[depth], ..OtherRuns::default() };
+        Some(target.compare(&before, &now, &evidence).and(rule.judge(
+            &now,
+            settings.repeat,
+            others,
+            &evidence,
+        )))
     }
 
     /// A node that waits too long for a processor makes its peers send again. That happens over loopback as well.
@@ -171,6 +193,7 @@ impl<'a> ComparedTransport<'a> {
             place: None,
             suspects: Vec::from_iter(self.measured().suspect(what, &judgement)),
             busy_hosts: judgement.busy_hosts,
+            slow_runs: judgement.slow_runs,
         }
     }
 }
@@ -183,7 +206,13 @@ impl KeyComparison {
     /// Adds the runs and their medians. Returns `None` if one side has no run.
     pub(super) fn with_runs(self, baseline_runs: Vec<f64>, runs: Vec<f64>) -> Option<Self> {
         let (baseline, now) = (median(baseline_runs.clone())?, median(runs.clone())?);
-        Some(Self { baseline, now, baseline_runs, runs, ..self })
+        Some(Self { baseline, now, baseline_runs, runs, ..self }.showing_slow_runs())
+    }
+
+    /// The median of all runs could be as good as ever, so a fault that comes and goes is shown by its slow runs.
+    fn showing_slow_runs(self) -> Self {
+        let slow = self.slow_runs.iter().filter_map(|index| self.runs.get(*index).copied());
+        Self { now: median(slow.collect()).unwrap_or(self.now), ..self }
     }
 
     /// Returns the value of the baseline and that of this run, with their units.
@@ -199,8 +228,14 @@ impl KeyComparison {
             None if self.busy_hosts.is_empty() => String::new(),
             None => format!(" Loopback on {} was slow too.", list(&self.busy_hosts)),
         };
-        format!("{}: {} was {baseline}, and is now {now}.{more}", self.transport, self.title)
+        let when = describe_slow_runs(self.slow_runs.len(), self.runs.len());
+        format!("{}: {} was {baseline}, and is now {now}{when}.{more}", self.transport, self.title)
     }
+}
+
+/// Returns the words that follow the value of a fault that comes and goes. A steady fault has no slow runs to name.
+fn describe_slow_runs(slow: usize, runs: usize) -> String {
+    if slow == 0 { String::new() } else { format!(" in {slow} of {runs} runs, so the fault comes and goes") }
 }
 
 /// Returns whether the receivers had time to spare.

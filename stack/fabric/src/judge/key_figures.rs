@@ -63,7 +63,9 @@ const TAIL_MESSAGES_MIN: u64 = 100;
 const ALL_SIGNS: &[&str] =
     &["lost", "retransmits", "token_retransmits", "token_losses", "transport_retransmits", "lock_resends"];
 /// Recorded messages may be few and long, so the packets that a transport repeats are counted apart.
-const REPLAY_SIGNS: &[&str] = &["lost", "retransmits", "token_retransmits", "token_losses"];
+const REPLAY_SIGNS: &[&str] = &["lost", "retransmits"];
+/// The token of a replayed ring goes round thousands of times for each message, so its losses are counted apart too.
+const TOKEN_SIGNS: &[&str] = &["token_retransmits", "token_losses"];
 
 /// All key figures, in the order in which they are shown.
 pub const KEY_FIGURES: &[KeyFigure] = &[
@@ -98,6 +100,12 @@ pub const KEY_FIGURES: &[KeyFigure] = &[
         label: "packets resent",
         kind: KeyKind::Loss { signs: &["transport_retransmits"] },
         ..loss(is_replayed)
+    },
+    KeyFigure {
+        name: "token_loss_percent",
+        label: "loss of tokens",
+        kind: KeyKind::Loss { signs: TOKEN_SIGNS },
+        ..loss(|case| case.load == LoadKind::Ring && is_replayed(case))
     },
 ];
 
@@ -215,10 +223,12 @@ fn tails(case: &MeasuredCase, name: &str) -> Vec<f64> {
 
 /// Returns the losses of each run.
 pub(super) fn losses(signs: &[&str], case: &MeasuredCase, settings: &BenchSettings) -> Vec<LossCount> {
+    let counts_tokens = signs.iter().any(|sign| TOKEN_SIGNS.contains(sign));
     let mut counts = Vec::new();
     for run in &case.runs {
         let lost: f64 = signs.iter().map(|name| figure(run, name)).sum();
-        counts.push(LossCount { lost, sent: lost + messages(case.load, run, settings) });
+        let tokens = if counts_tokens { tokens(run, settings) } else { 0.0 };
+        counts.push(LossCount { lost, sent: lost + tokens + messages(case.load, run, settings) });
     }
     counts
 }
@@ -234,12 +244,13 @@ fn messages(load: LoadKind, run: &RunFigures, settings: &BenchSettings) -> f64 {
         LoadKind::PingPong => 2.0 * (settings.iterations as f64 + settings.warm_up as f64),
         // A request, a grant, a release and its confirmation.
         LoadKind::Locks => 4.0 * figure(run, "locks_per_s") * settings.seconds,
-        LoadKind::Ring => {
-            let nodes = settings.nodes as f64;
-            let mean_us = run.figures.get("rotation_mean_us");
-            let rotations = mean_us.map_or(0.0, |mean_us| figure(run, "runtime_s") * 1e6 / mean_us);
-            rotations * nodes + figure(run, "received") * (nodes - 1.0)
-        }
+        LoadKind::Ring => figure(run, "received") * (settings.nodes as f64 - 1.0),
         _ => figure(run, "received"),
     }
+}
+
+/// Estimates how often the token of a ring was passed on in a run.
+fn tokens(run: &RunFigures, settings: &BenchSettings) -> f64 {
+    let mean_us = run.figures.get("rotation_mean_us");
+    mean_us.map_or(0.0, |mean_us| figure(run, "runtime_s") * 1e6 / mean_us * settings.nodes as f64)
 }

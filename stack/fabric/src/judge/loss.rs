@@ -2,7 +2,8 @@
 //!
 //! Loss is worse if all of these conditions hold:
 //!
-//! - It exceeds twice the baseline's loss plus 0.2 % of the messages, both in total and in most runs.
+//! - It exceeds twice the baseline's loss plus 0.2 % of the messages, both in total and in most runs. For a fault that comes
+//!   and goes, five runs that are a quarter of all are enough.
 //! - At least five messages were lost.
 //! - The probability of this increase arising by chance is below 0.001.
 //!
@@ -11,6 +12,8 @@
 //!
 //! The matrix counts loss twice: with messages of 64 bytes, and with messages that fill a frame of up to 9000 bytes (4096
 //! for RDMA).
+
+use fencelab_base::statistics::RUNS_MIN;
 
 use super::change::{FabricChange, TOLERANCE};
 use crate::bench::MessageCount;
@@ -70,13 +73,13 @@ fn without_bursts(runs: &[LossCount]) -> LossCount {
     LossCount::total(&sorted[runs.len() / 10..])
 }
 
-/// Returns whether most runs lose more than `other`, and chance does not explain it.
+/// Returns whether many runs lose more than `other`, and chance does not explain it.
 fn loses_more(runs: &[LossCount], other: LossCount) -> bool {
     let total = LossCount::total(runs);
     let lossy_runs = runs.iter().filter(|run| run.exceeds(other)).count();
     total.exceeds(other)
         && total.lost >= LOSSES_MIN
-        && 2 * lossy_runs > runs.len()
+        && (2 * lossy_runs > runs.len() || lossy_runs >= RUNS_MIN && 4 * lossy_runs >= runs.len())
         && chance([total, other]) < CHANCE
 }
 
@@ -104,6 +107,12 @@ mod tests {
         assert_eq!(losses(&[0; 5], &[2, 3, 3, 5, 5], 400.0), Worse);
         assert_eq!(losses(&[2, 3, 3, 5, 5], &[0; 5], 400.0), Better);
         assert_eq!(losses(&[2, 3, 3, 5, 5], &[4; 5], 400.0), Same);
+    }
+
+    #[test]
+    fn a_loss_that_comes_and_goes_is_a_change() {
+        assert_eq!(losses(&[0; 5], &[0, 0, 9].repeat(5), 400.0), Worse);
+        assert_eq!(losses(&[0; 5], &[0, 0, 9].repeat(4), 400.0), Undecided);
     }
 
     #[test]

@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use fencelab_base::statistics::median;
 
-use super::change::{CostKind, CostTarget, FabricChange, Judgement};
+use super::change::{CostKind, CostTarget, FabricChange, Judgement, good_cost};
 use super::format_number;
 use super::loss::LossCount;
 use super::measured::{MeasuredTransport, Suspect, pair_losses, pair_runs};
+use super::pair_figures::{PairFigure, PairFigures};
 use super::place::{FaultPlace, SHARED_UPLINK};
 use super::wording::list;
 use crate::bench::{FabricReport, HostPair, LoadKind, PARTNERS_MAX, PairProbe, Repeatable, TransportResults};
 
-/// A pair stands out if even its best run is worse than a good pair by this factor.
+/// A time stands out if it is worse than that of a good pair by this factor. So does a rate that the processors limit.
 const STANDS_OUT: f64 = 1.5;
 
 /// The results of one transport between the pairs of hosts.
@@ -30,6 +31,8 @@ pub struct HostMatrix<'a> {
     /// The latency of its fastest messages.
     usual_fastest: f64,
     flaws: Vec<PairFlaw<'a>>,
+    /// The measurements that would confirm or clear the pairs that stand out.
+    suspects: Vec<Suspect>,
 }
 
 /// A way in which a pair can stand out.
@@ -109,9 +112,11 @@ impl<'a> HostMatrix<'a> {
             usual_bandwidth: good_cost(streams.filter_map(median).map(f64::recip).collect()).recip(),
             usual_fastest: good_cost(fastest.collect()),
             flaws: Vec::new(),
+            suspects: Vec::new(),
         };
         let working = transport.pairs.iter().filter(|pair| pair.failure.is_none());
-        matrix.flaws = working.flat_map(|pair| matrix.flaws_of(pair)).collect();
+        matrix.flaws =
+            matrix.cost_flaws().into_iter().chain(working.flat_map(|pair| matrix.loss_flaws(pair))).collect();
 
         // One pair has nobody to share a link with.
         let mut crowded =
@@ -119,36 +124,45 @@ impl<'a> HostMatrix<'a> {
         if crowded.next().is_some_and(|first| crowded.all(|pair| pair.hosts == first.hosts)) {
             matrix.flaws.retain(|flaw| flaw.kind != FlawKind::Crowded);
         }
+        matrix.suspects = matrix.flaws.iter().filter_map(|flaw| matrix.suspect(flaw)).collect();
+        matrix.flaws.retain(|flaw| !flaw.judgement.passes());
         matrix
     }
 
-    fn flaws_of(&self, pair: &'a HostPair) -> Vec<PairFlaw<'a>> {
+    /// Judges the bandwidths and the latency of each pair. The result includes those that pass.
+    fn cost_flaws(&self) -> Vec<PairFlaw<'a>> {
         let measured = self.measured;
-        let mut flaws = Vec::new();
-        let mut add = |kind, probe, value: Option<f64>, judgement: Judgement| {
-            if let Some(value) = value.filter(|_| !judgement.passes()) {
-                flaws.push(PairFlaw { pair, kind, probe, value, judgement });
-            }
-        };
-        let judge = |probe, target: CostTarget| {
-            target.judge(&pair_runs(pair, probe), &measured.pair_evidence(pair, probe, target))
-        };
-
         let usual = self.usual_bandwidth.recip();
-        let target = CostTarget { kind: CostKind::Rate, usual, fastest: None, tolerance: STANDS_OUT };
-        for sender in [0, 1] {
-            let probe = PairProbe::Stream(sender);
-            add(FlawKind::Slow, probe, median(pair.bandwidths(&pair.hosts[sender])), judge(probe, target));
-            if let Some(judgement) = measured.judge_crowding(pair, sender, target) {
-                let in_rounds = pair.runs.iter().map(|run| run.gigabits_per_s[sender]);
-                add(FlawKind::Crowded, probe, median(in_rounds.collect()), judgement);
+        let rate = CostTarget { kind: CostKind::Rate, usual, fastest: None, tolerance: STANDS_OUT };
+        let fastest = Some(self.usual_fastest);
+        let time = CostTarget { kind: measured.time_kind(), usual: self.usual_latency, fastest, ..rate };
+
+        let mut flaws = Vec::new();
+        let streams =
+            PairFigures::beside_peers(measured, &[PairProbe::Stream(0), PairProbe::Stream(1)], rate);
+        for figure in &streams.all {
+            let PairFigure { pair, probe: probe @ PairProbe::Stream(sender), .. } = *figure else { continue };
+            let judgement = streams.judge(figure);
+            let value = shown_cost(figure, &judgement).map(f64::recip);
+            flaws.extend(value.map(|value| PairFlaw { pair, kind: FlawKind::Slow, probe, value, judgement }));
+
+            let in_rounds = median(pair.runs.iter().map(|run| run.gigabits_per_s[sender]).collect());
+            if let Some((value, judgement)) = in_rounds.zip(measured.judge_crowding(pair, sender, rate)) {
+                flaws.push(PairFlaw { pair, kind: FlawKind::Crowded, probe, value, judgement });
             }
         }
+        let pings = PairFigures::beside_peers(measured, &[PairProbe::Ping], time);
+        for figure @ &PairFigure { pair, probe, .. } in &pings.all {
+            let judgement = pings.judge(figure);
+            let value = shown_cost(figure, &judgement);
+            flaws.extend(value.map(|value| PairFlaw { pair, kind: FlawKind::Late, probe, value, judgement }));
+        }
+        flaws
+    }
 
-        let fastest = Some(self.usual_fastest);
-        let target = CostTarget { kind: measured.time_kind(), usual: self.usual_latency, fastest, ..target };
-        add(FlawKind::Late, PairProbe::Ping, median(pair.latencies()), judge(PairProbe::Ping, target));
-
+    /// Judges the losses of a pair. The result includes those that pass.
+    fn loss_flaws(&self, pair: &'a HostPair) -> Vec<PairFlaw<'a>> {
+        let mut flaws = Vec::new();
         for (kind, probe) in
             [(FlawKind::Lossy, PairProbe::Ping), (FlawKind::LosesFullFrames, PairProbe::FullFrames)]
         {
@@ -156,21 +170,22 @@ impl<'a> HostMatrix<'a> {
             let runs = pair_losses(pair, probe);
             let sound = Vec::from_iter(runs.iter().map(|run| LossCount { lost: 0.0, ..*run }));
             let percent = (!runs.is_empty()).then(|| 100.0 * LossCount::total(&runs).share());
-            add(kind, probe, percent, measured.judge_losses(LoadKind::PingPong, 0, &sound, &runs));
+            let judgement = self.measured.judge_losses(LoadKind::PingPong, 0, &sound, &runs);
+            flaws.extend(percent.map(|value| PairFlaw { pair, kind, probe, value, judgement }));
         }
         flaws
     }
 
+    fn suspect(&self, flaw: &PairFlaw<'_>) -> Option<Suspect> {
+        let hosts = flaw.pair.hosts.clone();
+        let is_crowded = flaw.kind == FlawKind::Crowded;
+        let what = if is_crowded { Repeatable::Round(hosts) } else { Repeatable::Alone(hosts, flaw.probe) };
+        self.measured.suspect(what, &flaw.judgement)
+    }
+
     /// Returns the measurements that would confirm or clear the pairs that stand out.
     pub(super) fn into_suspects(self) -> Vec<Suspect> {
-        let suspect = |flaw: &PairFlaw<'_>| {
-            let hosts = flaw.pair.hosts.clone();
-            let is_crowded = flaw.kind == FlawKind::Crowded;
-            let what =
-                if is_crowded { Repeatable::Round(hosts) } else { Repeatable::Alone(hosts, flaw.probe) };
-            self.measured.suspect(what, &flaw.judgement)
-        };
-        self.flaws.iter().filter_map(suspect).collect()
+        self.suspects
     }
 
     /// Returns the number of the flaws and failures of a pair. A shared uplink is no flaw of the pairs behind it.
@@ -282,7 +297,8 @@ impl<'a> HostMatrix<'a> {
         }
         let is_bad = |pair: &HostPair| confirmed.iter().any(|flaw| flaw.pair.hosts == pair.hosts);
         let place = FaultPlace::find(self.transport.pairs.iter().map(|pair| (pair, is_bad(pair))))?;
-        Some(self.blame(&problem, &place))
+        let comes_and_goes = confirmed.iter().any(|flaw| !flaw.judgement.slow_runs.is_empty());
+        Some(self.blame(&problem, &place) + if comes_and_goes { " The fault comes and goes." } else { "" })
     }
 
     fn suspicion(&self, kind: FlawKind) -> Option<String> {
@@ -329,9 +345,8 @@ impl<'a> HostMatrix<'a> {
     }
 }
 
-/// Returns a value at the end of the best third. One bad host of three spoils two thirds of the pairs, so the median
-/// could be one of its values.
-fn good_cost(mut costs: Vec<f64>) -> f64 {
-    costs.sort_by(f64::total_cmp);
-    costs.get(costs.len().saturating_sub(1) / 3).copied().unwrap_or(f64::INFINITY)
+/// Returns the median of the runs. For a fault that comes and goes, it is that of the slow runs.
+fn shown_cost(figure: &PairFigure<'_>, judgement: &Judgement) -> Option<f64> {
+    let costs = &figure.now.costs;
+    median(judgement.slow_runs.iter().map(|index| costs[*index]).collect()).or_else(|| median(costs.clone()))
 }

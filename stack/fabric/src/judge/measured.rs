@@ -4,18 +4,22 @@ use fencelab_base::statistics::{RUNS_MIN, median};
 
 use super::busy_warning;
 use super::change::{
-    CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement, best_run,
+    CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement,
+    TOLERANCE, best_run,
 };
+use super::every_run::{RATE_FLOOR, RunRule};
 use super::loss::{self, LossCount};
 use crate::bench::{
-    FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe, Repeatable,
-    TransportResults,
+    BULK_BYTES, FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe,
+    Repeatable, TransportResults,
 };
 use crate::transport::{TransportKind, WaitMode};
 
 /// A smaller rise of a time is no change if the message passes through the kernel, in microseconds. The kernel's own time
 /// differs by that much between two processors of one host.
 const SOCKET_RESOLUTION_US: f64 = 5.0;
+/// A stream that reaches this share of its wire's rate is limited by the wire.
+const WIRE_IS_FULL: f64 = 0.8;
 
 /// A transport, with the report that it belongs to.
 #[derive(Clone, Copy)]
@@ -24,18 +28,50 @@ pub(super) struct MeasuredTransport<'a> {
     pub(super) row: &'a TransportResults,
 }
 
-/// A measurement whose figure has not passed.
+/// A measurement whose figure has not passed, or has slow runs that may be a fault.
 #[derive(Clone)]
 pub(super) struct Suspect {
     pub(super) measurement: OpenMeasurement,
     /// Whether it is worse, and further runs are unlikely to change that.
     pub(super) is_clear: bool,
+    /// Whether its slow runs are being counted, which can take more runs than to wait for a good one.
+    pub(super) needs_runs: bool,
 }
 
 impl<'a> MeasuredTransport<'a> {
     /// Returns whether other work may have slowed it down. An emulated network runs on the processors too.
     pub(super) fn shares_processors(self) -> bool {
-        self.report.emulated(self.row).is_some() || busy_warning(self.report).is_some()
+        self.report.emulated(self.row).is_some() || self.is_busy()
+    }
+
+    /// Returns whether other programs have kept a host busy.
+    pub(super) fn is_busy(self) -> bool {
+        busy_warning(self.report).is_some()
+    }
+
+    /// Returns the rule for the single runs of a figure. A small loss counts only if the link sets the pace.
+    pub(super) fn run_rule(self, target: CostTarget, is_paced_by_link: bool) -> RunRule {
+        let tolerance = if is_paced_by_link { RATE_FLOOR } else { target.tolerance };
+        RunRule { target: CostTarget { tolerance, ..target }, is_busy: self.is_busy() }
+    }
+
+    /// The same for a figure of a pair.
+    pub(super) fn pair_rule(self, pair: &HostPair, probe: PairProbe, target: CostTarget) -> RunRule {
+        let PairProbe::Stream(sender) = probe else { return self.run_rule(target, false) };
+        let fills_wire = pair.wire_gigabits.is_some_and(|wire| target.usual.recip() >= WIRE_IS_FULL * wire);
+        self.run_rule(
+            target,
+            fills_wire || self.may_wait_for_link(BULK_BYTES, !is_receiver_overworked(pair, sender)),
+        )
+    }
+
+    /// Returns whether the link may set the pace of a stream, given whether its receiver had time to spare.
+    pub(super) fn may_wait_for_link(self, bytes: usize, has_spare_time: bool) -> bool {
+        // A node that polls never has time to spare. RDMA needs little of it, and otherwise the control can tell.
+        let hides_spare_time = self.row.waiting == WaitMode::Polled
+            && bytes >= BULK_BYTES
+            && (self.row.kind.is_verbs() || self.shares_processors());
+        has_spare_time || hides_spare_time
     }
 
     /// Returns the kind of its times in microseconds.
@@ -44,9 +80,11 @@ impl<'a> MeasuredTransport<'a> {
     }
 
     pub(super) fn suspect(self, what: Repeatable, judgement: &Judgement) -> Option<Suspect> {
-        let needs_control = self.shares_processors();
+        let Judgement { is_clear, needs_runs, .. } = *judgement;
+        let needs_control = self.shares_processors() && !judgement.passes();
         let measurement = OpenMeasurement { subject: self.row.subject(), what, needs_control };
-        (!judgement.passes()).then_some(Suspect { measurement, is_clear: judgement.is_clear })
+        let is_open = needs_runs || !(judgement.passes() || judgement.is_final);
+        is_open.then_some(Suspect { measurement, is_clear, needs_runs })
     }
 
     /// Returns the control of a measurement on each of its hosts, or `None` if a host has none.
@@ -79,20 +117,17 @@ impl<'a> MeasuredTransport<'a> {
         match self.controls(what).and_then(|controls| controls.into_iter().map(host_control).collect()) {
             Some(hosts) => HostEvidence::Controls {
                 hosts,
-                is_busy: busy_warning(self.report).is_some(),
+                is_busy: self.is_busy(),
                 is_stand_in: self.row.kind.is_rdma(),
             },
-            None => HostEvidence::Unknown { points_to_processors },
+            None => HostEvidence::Unknown { points_to_processors: points_to_processors && self.is_busy() },
         }
     }
 
     /// Returns what is known about the hosts of a pair. Their controls count only if this pair was repeated beside them.
     pub(super) fn pair_evidence(self, pair: &HostPair, probe: PairProbe, target: CostTarget) -> HostEvidence {
         let points_to_processors = match probe {
-            PairProbe::Stream(sender) => {
-                let loads = pair.runs.iter().map(|run| run.receiver_load[sender]);
-                median(loads.collect()).is_some_and(is_overworked)
-            }
+            PairProbe::Stream(sender) => is_receiver_overworked(pair, sender),
             _ => target.keeps_fastest(&pair_runs(pair, probe)),
         };
         let what = Repeatable::Alone(pair.hosts.clone(), probe);
@@ -130,8 +165,9 @@ impl<'a> MeasuredTransport<'a> {
         }
     }
 
-    /// Before format 1.14, the losses of TCP included segments that a busy receiver had merely acknowledged late. Returns
-    /// the share of the messages that this can explain.
+    /// Returns the share of the messages that an earlier format may have counted as lost, although they were not. Before
+    /// 1.14, that was the segments of TCP that a busy receiver had acknowledged late. Before 2.1, it was the
+    /// retransmissions of all programs on an RDMA port.
     fn needless_share(self, load: LoadKind, bytes: usize) -> f64 {
         /// A message of this size fits into one segment.
         const SEGMENT_BYTES: usize = 1400;
@@ -139,6 +175,9 @@ impl<'a> MeasuredTransport<'a> {
         let minor = self.report.fabric.strip_prefix("1.").and_then(|minor| minor.parse::<u32>().ok());
         let is_affected = self.row.kind == TransportKind::Tcp && minor.is_some_and(|minor| minor < 14);
         match load {
+            _ if self.row.kind == TransportKind::Rc && (minor.is_some() || self.report.fabric == "2.0") => {
+                1.0
+            }
             _ if !(is_affected && self.shares_processors()) => 0.0,
             LoadKind::PingPong if bytes <= SEGMENT_BYTES => 0.005,
             LoadKind::PingPong => 0.05,
@@ -160,17 +199,24 @@ impl<'a> MeasuredTransport<'a> {
             return None;
         }
         // A narrow miss counts only once the round has been repeated.
-        if !target.is_far_from(&in_rounds.costs) && in_rounds.costs.len() <= RUNS_MIN {
+        let wide = CostTarget { tolerance: target.tolerance.max(TOLERANCE), ..target };
+        if !wide.is_far_from(&in_rounds.costs) && in_rounds.costs.len() <= RUNS_MIN {
             return Some(Judgement::plain(FabricChange::Undecided));
         }
-        let evidence = self.evidence(&Repeatable::Round(pair.hosts.clone()), true, stream_costs);
-        Some(target.judge(&in_rounds, &evidence))
+        match self.evidence(&Repeatable::Round(pair.hosts.clone()), true, stream_costs) {
+            HostEvidence::Unknown { .. } => Some(Judgement::plain(FabricChange::Undecided)),
+            evidence => Some(target.judge(&in_rounds, &evidence)),
+        }
     }
 }
 
 /// Returns whether a receiver with this load could not have worked much faster.
 pub(super) fn is_overworked(load: f64) -> bool {
     load * HEADROOM > 1.0
+}
+
+fn is_receiver_overworked(pair: &HostPair, sender: usize) -> bool {
+    median(pair.runs.iter().map(|run| run.receiver_load[sender]).collect()).is_some_and(is_overworked)
 }
 
 fn stream_costs(control: &MeasuredCase) -> Option<[f64; 2]> {

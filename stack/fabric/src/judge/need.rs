@@ -1,7 +1,8 @@
 //! The things that a cluster wants from its interconnect, and the measurements that show each.
 
 use crate::bench::{
-    BULK_BYTES, CONTENDED, FabricReport, LoadKind, MeasuredCase, NodeFailure, TransportResults, UNCONTENDED,
+    BULK_BYTES, CONTENDED, FabricReport, LoadKind, MeasuredCase, NodeFailure, RunFigures, TransportResults,
+    UNCONTENDED,
 };
 use fencelab_base::statistics::median;
 use serde::Serialize;
@@ -19,6 +20,7 @@ const STREAM_EDGE_SECONDS: f64 = 0.01;
 pub(super) enum ClusterNeed {
     Latency,
     BulkData,
+    BulkProcessorTime,
     TokenTimeout,
     Detection,
     OrderedLatency,
@@ -58,9 +60,10 @@ pub(super) struct Measurement<'a> {
 }
 
 impl ClusterNeed {
-    pub(super) const ALL: [Self; 11] = [
+    pub(super) const ALL: [Self; 12] = [
         Self::Latency,
         Self::BulkData,
+        Self::BulkProcessorTime,
         Self::TokenTimeout,
         Self::Detection,
         Self::OrderedLatency,
@@ -76,6 +79,9 @@ impl ClusterNeed {
         let (title, noun, figure, unit) = match self {
             Self::Latency => ("Latency, one way in a ping-pong of sends", "latency", "latency_p50_us", "us"),
             Self::BulkData => ("Bulk data, a stream of sends", "bandwidth", "gigabits_per_s", "Gbit/s"),
+            Self::BulkProcessorTime => {
+                ("Processor time of both hosts for that stream", "processor time", "asks_s_per_gb", "s/GB")
+            }
             Self::TokenTimeout => ("Failure detection, lowest token timeout", "token timeout", "", "ms"),
             Self::Detection => {
                 ("Failure detection, at the same token timeout", "failure detection", "", "ms")
@@ -98,7 +104,12 @@ impl ClusterNeed {
 
     /// Returns whether it is a property of the link itself. These lead the answer.
     pub(super) fn is_of_link(self) -> bool {
-        matches!(self, Self::Latency | Self::BulkData)
+        self == Self::Latency || self.is_of_stream()
+    }
+
+    /// Returns whether the fastest stream of the longest messages shows it.
+    pub(super) fn is_of_stream(self) -> bool {
+        matches!(self, Self::BulkData | Self::BulkProcessorTime)
     }
 
     pub(super) fn is_more_better(self) -> bool {
@@ -110,6 +121,7 @@ impl ClusterNeed {
         match (self, case.load) {
             // IP can neither write nor read the peer's memory, so only sends are compared.
             (Self::Latency, LoadKind::PingPong) | (Self::BulkData, LoadKind::Stream) => true,
+            (Self::BulkProcessorTime, LoadKind::Stream) => !seconds_per_gigabyte(case).is_empty(),
             // The delay is measured at a fixed rate, whose offer ends in `/s`.
             (Self::OrderedLatency, LoadKind::Ring) => offer.ends_with("/s"),
             (Self::OrderedRate, LoadKind::Ring) => offer == "flood",
@@ -146,7 +158,7 @@ impl ClusterNeed {
             self.is_measured_by(case) && self.best(rdma, RunSource::CasesLike(case)).is_some()
         });
         let model = match self {
-            Self::BulkData => shared.max_by_key(|case| case.bytes),
+            _ if self.is_of_stream() => shared.max_by_key(|case| case.bytes),
             _ => shared.min_by_key(|case| case.bytes),
         };
         model.map(RunSource::CasesLike)
@@ -159,7 +171,7 @@ impl ClusterNeed {
             Self::Latency if model.bytes > SHORT_BYTES => {
                 Some("these messages are too long to say whether RDMA gains (use --sizes 64)")
             }
-            Self::BulkData if model.bytes < BULK_BYTES => {
+            _ if self.is_of_stream() && model.bytes < BULK_BYTES => {
                 Some("these messages are too short to say whether RDMA gains (use --sizes 64K)")
             }
             _ => None,
@@ -183,7 +195,7 @@ impl ClusterNeed {
             RunSource::CasesLike(model) => {
                 // The offer of a stream is its number of connections, of which each side gets its best.
                 let is_like = |case: &MeasuredCase| {
-                    case.bytes == model.bytes && (self == Self::BulkData || case.offer == model.offer)
+                    case.bytes == model.bytes && (self.is_of_stream() || case.offer == model.offer)
                 };
                 let cases = tested.cases.iter().filter(|case| self.is_measured_by(case) && is_like(case));
                 cases.map(|case| (Some(case), case.values(self.definition().figure))).collect()
@@ -205,6 +217,15 @@ impl ClusterNeed {
         side: &[&'a TransportResults],
         source: RunSource<'_>,
     ) -> Option<Measurement<'a>> {
+        if self == Self::BulkProcessorTime {
+            let fastest = Self::BulkData.best(side, source)?;
+            let runs = seconds_per_gigabyte(fastest.case?);
+            return Some(Measurement {
+                median: median(runs.clone()).filter(|it| *it > 0.0)?,
+                runs,
+                ..fastest
+            });
+        }
         let mut measurements = Vec::new();
         for &transport in side {
             for (case, runs) in self.runs(transport, source) {
@@ -231,15 +252,22 @@ impl ClusterNeed {
         measurement: &Measurement<'_>,
     ) -> Option<f64> {
         let stated = |figure| measurement.case?.median(figure);
+        // Only nodes on one machine have one clock. The kernel receives there in the time of the sender.
+        let processor_error_us = stated("cpu_error_us").or((report.clock_error_us == 0.0).then_some(0.0));
         match self {
             Self::BulkData => Some(measurement.median * STREAM_EDGE_SECONDS / report.settings.seconds),
             Self::RecordedDelay => stated("clock_error_us").or(Some(report.clock_error_us)),
-            // Only nodes on one machine have one clock. The kernel receives there in the time of the sender.
-            Self::RecordedProcessorTime => {
-                stated("cpu_error_us").or((report.clock_error_us == 0.0).then_some(0.0))
-            }
+            Self::RecordedProcessorTime => processor_error_us,
+            Self::BulkProcessorTime => Some(processor_error_us? * 1e3 / measurement.case?.bytes as f64),
             // One clock times each of these from its start to its end.
             _ => Some(0.0),
         }
     }
+}
+
+/// Returns for each run of a stream the processor time that its sender and its receiver have spent on a gigabyte.
+fn seconds_per_gigabyte(case: &MeasuredCase) -> Vec<f64> {
+    let both =
+        |run: &RunFigures| Some(run.figures.get("asks_s_per_gb")? + run.figures.get("answers_s_per_gb")?);
+    case.runs.iter().filter_map(both).collect()
 }

@@ -2,7 +2,7 @@
 //!
 //! Each gain is reported as a factor with a 95 % confidence interval. Calculating the interval requires five runs. For bulk
 //! data, the interval is widened to allow for a timing error of 10 ms in each stream. RDMA counts as better or worse if the
-//! interval excludes 1 and the difference is at least 5 %. Otherwise, the report says "no gain" if the whole interval is
+//! interval excludes 1 and the difference is at least 5 %. Otherwise, the two are "about the same" if the whole interval is
 //! below 1.25. If the interval reaches 1.25, the outcome is unknown. The outcome is also unknown if a transport on the
 //! slower side has failed.
 
@@ -43,6 +43,9 @@ pub struct NeedGain {
     /// Whether the messages had a size that can show the need.
     #[serde(skip)]
     pub(super) has_right_size: bool,
+    /// Whether it is shown with its way of waiting.
+    #[serde(skip)]
+    pub(super) names_waiting: bool,
 }
 
 /// The result of the best transport of one side.
@@ -113,6 +116,7 @@ impl NeedGain {
             text: String::new(),
             title: format!("{}{size}", definition.title),
             has_right_size: need.wrong_size(source).is_none(),
+            names_waiting: false,
         };
 
         let (outcome, conclusion) = match need.wrong_size(source) {
@@ -131,6 +135,21 @@ impl NeedGain {
         gain.outcome = outcome;
         gain.text = format!("{}: {conclusion}. {rdma_text}; {ip_text}.", gain.title);
         Some(gain)
+    }
+
+    /// Returns the words that say how the nodes have waited for messages.
+    pub(super) fn waiting_words(&self) -> &'static str {
+        match self.rdma.route.1 {
+            WaitMode::Polled => "with polling",
+            WaitMode::Events => "with sleeping",
+        }
+    }
+
+    /// Adds those words to its title, so that it can stand beside the other way of waiting.
+    pub(super) fn name_waiting(&mut self) {
+        let title = format!("{}, {}", self.title, self.waiting_words());
+        self.text = self.text.replacen(&self.title, &title, 1);
+        (self.title, self.names_waiting) = (title, true);
     }
 
     /// Says whether RDMA gains, or why that cannot be said.
@@ -175,7 +194,7 @@ impl SideResult {
     fn new(need: ClusterNeed, report: &FabricReport, best: &Measurement<'_>) -> Self {
         Self {
             transport: best.transport.title().to_owned(),
-            variant: best.case.filter(|_| need == ClusterNeed::BulkData).and_then(|case| case.offer.clone()),
+            variant: best.case.filter(|_| need.is_of_stream()).and_then(|case| case.offer.clone()),
             value: best.median,
             error: need.systematic_error(report, best),
             runs: best.runs.clone(),
@@ -252,7 +271,7 @@ fn judge_factor(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
             times(factor, low, high)
         ))
     } else {
-        (GainOutcome::Nothing, format!("this run shows no gain from RDMA, at {}", times(factor, low, high)))
+        (GainOutcome::Nothing, format!("RDMA and IP are about the same, at {}", times(factor, low, high)))
     }
 }
 

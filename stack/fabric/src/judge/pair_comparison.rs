@@ -1,6 +1,7 @@
 //! Compares the matrix of a transport with that of a baseline. The worst pair decides each figure.
 //!
-//! The report blames a host only if all its pairs are worse.
+//! The report blames a host only if all its pairs are worse. A fault that comes and goes may have spared a pair so far, so
+//! the other pairs of the host are then measured again too.
 //!
 //! The pairs of a round start their streams together. A pair may pass alone, but be slower than in the baseline whenever
 //! other pairs send. If that holds for several pairs, their rounds of the matrix are repeated. If the pairs stay slow and
@@ -8,10 +9,12 @@
 //!
 //! At the end of a run, one more message crosses each link. A pair that has failed at any time is worse.
 
-use super::change::{CostKind, CostTarget, FabricChange};
+use super::change::{CostKind, CostTarget, FabricChange, Judgement};
+use super::every_run::REPEATS_MIN;
 use super::key_comparison::{ComparedTransport, KeyComparison};
 use super::loss::LossCount;
 use super::measured::{pair_losses, pair_runs, runs_in_rounds};
+use super::pair_figures::{PairFigure, PairFigures};
 use super::place::{FaultPlace, SHARED_UPLINK};
 use crate::bench::{HostPair, LoadKind, PairProbe, Repeatable};
 
@@ -26,14 +29,23 @@ struct PairChange<'a> {
     severity: f64,
 }
 
-impl ComparedTransport<'_> {
+impl<'a> ComparedTransport<'a> {
     /// Returns the latency, the bandwidth and the losses of the worst pair.
-    pub(super) fn matrix(self, pairs: &[ComparedPair<'_>]) -> Vec<KeyComparison> {
+    pub(super) fn matrix(self, pairs: &[ComparedPair<'a>]) -> Vec<KeyComparison> {
         let each_pair = || pairs.iter().copied();
         let each_stream = || each_pair().flat_map(|pair| [(pair, 0), (pair, 1)]);
+        let pings = each_pair().map(|(old, new)| (new, PairProbe::Ping, pair_runs(old, PairProbe::Ping)));
+        let streams = each_stream().map(|((old, new), sender)| {
+            (
+                new,
+                PairProbe::Stream(sender),
+                pair_runs(old, PairProbe::Stream(old.direction(&new.hosts[sender]))),
+            )
+        });
+        let measured = self.measured();
         let figures = [
-            worst_pair(each_pair().filter_map(|pair| self.latency(pair)).collect()),
-            worst_pair(each_stream().filter_map(|(pair, sender)| self.bandwidth(pair, sender)).collect()),
+            self.costs(&PairFigures::beside_baseline(measured, measured.time_kind(), pings.collect())),
+            self.costs(&PairFigures::beside_baseline(measured, CostKind::Rate, streams.collect())),
             worst_pair(each_pair().filter_map(|pair| self.loss(pair, PairProbe::Ping)).collect()),
             worst_pair(each_pair().filter_map(|pair| self.loss(pair, PairProbe::FullFrames)).collect()),
             shared_uplink(each_stream().filter_map(|(pair, sender)| self.crowding(pair, sender)).collect()),
@@ -41,31 +53,30 @@ impl ComparedTransport<'_> {
         figures.into_iter().flatten().collect()
     }
 
-    fn latency<'p>(self, (old, new): ComparedPair<'p>) -> Option<PairChange<'p>> {
-        let (measured, probe) = (self.measured(), PairProbe::Ping);
-        let [before, now] = [old, new].map(|pair| pair_runs(pair, probe));
-        let target = CostTarget::of_baseline(measured.time_kind(), &before)?;
-        let judgement = target.compare(&before, &now, &measured.pair_evidence(new, probe, target));
-
-        let title = format!("latency of the worst pair ({} and {})", new.hosts[0], new.hosts[1]);
-        let figure = self.figure(judgement, Repeatable::Alone(new.hosts.clone(), probe));
-        let figure = figure.named("pair_latency_us", title, "us").with_runs(before.costs, now.costs)?;
-        Some(PairChange { pair: new, severity: figure.now / figure.baseline, figure })
+    /// Returns the latency or the bandwidth of the worst pair.
+    fn costs(self, figures: &PairFigures<'a>) -> Option<KeyComparison> {
+        let mut judged = Vec::from_iter(figures.all.iter().map(|figure| (figure, figures.judge(figure))));
+        reopen_spared(&mut judged);
+        worst_pair(
+            judged.into_iter().filter_map(|(figure, judgement)| self.cost(figure, judgement)).collect(),
+        )
     }
 
-    fn bandwidth<'p>(self, (old, new): ComparedPair<'p>, sender: usize) -> Option<PairChange<'p>> {
-        let (from, to) = (&new.hosts[sender], &new.hosts[1 - sender]);
-        let probe = PairProbe::Stream(sender);
-        let (before, now) = (pair_runs(old, PairProbe::Stream(old.direction(from))), pair_runs(new, probe));
-        let target = CostTarget::of_baseline(CostKind::Rate, &before)?;
-        let judgement = target.compare(&before, &now, &self.measured().pair_evidence(new, probe, target));
-
-        let title = format!("bandwidth of the worst pair (from {from} to {to})");
-        let figure = self.figure(judgement, Repeatable::Alone(new.hosts.clone(), probe));
+    fn cost(self, compared: &PairFigure<'a>, judgement: Judgement) -> Option<PairChange<'a>> {
+        let PairFigure { pair, probe, ref before, ref now, .. } = *compared;
+        let figure = self.figure(judgement, Repeatable::Alone(pair.hosts.clone(), probe));
+        let [one, other] = compared.ends();
+        if probe == PairProbe::Ping {
+            let figure = figure
+                .named("pair_latency_us", format!("latency of the worst pair ({one} and {other})"), "us")
+                .with_runs(before.costs.clone(), now.costs.clone())?;
+            return Some(PairChange { pair, severity: figure.now / figure.baseline, figure });
+        }
+        let title = format!("bandwidth of the worst pair (from {one} to {other})");
         let figure = figure
             .named("pair_megabytes_per_s", title, "MB/s")
             .with_runs(megabytes(&before.costs), megabytes(&now.costs))?;
-        Some(PairChange { pair: new, severity: figure.baseline / figure.now, figure })
+        Some(PairChange { pair, severity: figure.baseline / figure.now, figure })
     }
 
     /// Compares a stream that is sound alone, but has become slow while other pairs send.
@@ -73,6 +84,7 @@ impl ComparedTransport<'_> {
         let (from, to) = (&new.hosts[sender], &new.hosts[1 - sender]);
         let before = runs_in_rounds(old, old.direction(from));
         let target = CostTarget::of_baseline(CostKind::Rate, &before)?;
+        let target = self.measured().pair_rule(new, PairProbe::Stream(sender), target).target;
         let judgement = self.measured().judge_crowding(new, sender, target)?;
 
         let title = format!("bandwidth beside other pairs (from {from} to {to})");
@@ -109,6 +121,24 @@ impl ComparedTransport<'_> {
     }
 }
 
+/// Asks for further runs of the figures that a host's fault may have spared so far, because it comes and goes.
+fn reopen_spared(judged: &mut [(&PairFigure<'_>, Judgement)]) {
+    // A stream suffers from how its first host sends or its second one receives. A ping-pong uses both in both ways.
+    let roles = |figure: &PairFigure<'_>| {
+        let [one, other] = figure.ends().map(str::to_owned);
+        [(one, false), (other, figure.probe != PairProbe::Ping)]
+    };
+    let faulty = judged.iter().filter(|(_, judgement)| !judgement.slow_runs.is_empty());
+    let struck = Vec::from_iter(faulty.flat_map(|(figure, _)| roles(figure)));
+    let count = |role: &(String, bool)| struck.iter().filter(|it| *it == role).count();
+    let Some(most) = struck.iter().map(count).max() else { return };
+
+    for (figure, judgement) in judged {
+        let is_spared = judgement.passes() && roles(figure).iter().any(|role| count(role) == most);
+        judgement.needs_runs |= is_spared && figure.pair.repeats(figure.probe) < REPEATS_MIN;
+    }
+}
+
 /// Converts the costs of a stream to MB/s.
 fn megabytes(costs: &[f64]) -> Vec<f64> {
     costs.iter().map(|cost| 125.0 / cost).collect()
@@ -116,7 +146,9 @@ fn megabytes(costs: &[f64]) -> Vec<f64> {
 
 /// Returns the gravest change, with the suspects and the busy hosts of all.
 fn gravest(mut changes: Vec<PairChange<'_>>) -> Option<KeyComparison> {
-    changes.sort_by(|a, b| a.figure.verdict.cmp(&b.figure.verdict).then(b.severity.total_cmp(&a.severity)));
+    // A fault that comes and goes can strike every run of one pair.
+    let rank = |change: &PairChange<'_>| (change.figure.verdict, change.figure.slow_runs.is_empty());
+    changes.sort_by(|a, b| rank(a).cmp(&rank(b)).then(b.severity.total_cmp(&a.severity)));
     let mut figures = changes.into_iter().map(|change| change.figure);
     let mut gravest = figures.next()?;
     for other in figures {

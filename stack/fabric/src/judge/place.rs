@@ -1,7 +1,7 @@
 //! Tells a bad host from a bad link, by which pairs of a matrix are bad.
 
 use super::wording::list;
-use crate::bench::HostPair;
+use crate::bench::{HostPair, MeasuredCase};
 
 /// The most pairs that a sentence names.
 const NAMED_PAIRS_MAX: usize = 4;
@@ -9,6 +9,15 @@ const NAMED_PAIRS_MAX: usize = 4;
 /// The place of a fault that slows down several pairs, none of which is slow alone.
 pub(super) const SHARED_UPLINK: &str =
     "only while several pairs send at once, so look for a narrow uplink that they share";
+
+/// Returns the host that has missed at least four in five of the packets that a ring has lost.
+pub(super) fn lossy_receiver<'a>(hosts: &'a [String], ring: &MeasuredCase) -> Option<&'a String> {
+    let missed = |node: usize| {
+        ring.runs.iter().filter_map(|run| run.missed.get(node)).map(|it| *it as f64).sum::<f64>()
+    };
+    let total: f64 = (0..hosts.len()).map(missed).sum();
+    hosts.get((0..hosts.len()).find(|node| total > 0.0 && missed(*node) >= 0.8 * total)?)
+}
 
 /// The part of a fabric that explains its bad pairs.
 #[derive(Debug, Default, PartialEq)]

@@ -49,12 +49,14 @@ impl fmt::Display for RingNodeStatus {
         }
         let pause = Duration::try_from_secs_f64(*longest_pause).unwrap_or_default();
         write!(f, "; it lost the token {} times, and paused for at most {pause:.1?}", tally.token_losses)?;
-        let TransportCounters { dropped, refused, rnr, retransmits, reconnects, .. } = counters;
+        let TransportCounters { dropped, refused, rnr, retransmits, port_retransmits, reconnects, .. } =
+            counters;
         for (count, words) in [
             (dropped, "dropped"),
             (refused, "refused by the device"),
             (rnr, "without a buffer (RNR)"),
             (retransmits, "retransmitted"),
+            (port_retransmits, "retransmitted by the whole port"),
             (reconnects, "reconnected"),
         ] {
             if *count > 0 {

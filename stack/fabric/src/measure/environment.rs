@@ -6,6 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::PortCounters;
 use crate::device::RdmaDevice;
 use crate::interface::{self, NetworkInterface};
 
@@ -36,9 +37,18 @@ pub struct MachineEnvironment {
     /// How many processors other programs kept busy during the benchmark, if that is known.
     #[serde(default)]
     pub others_busy: Option<f64>,
+    /// The error counters of the ports that a node has just opened. A report keeps them in its `port_errors`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub port_counters: Vec<PortCounters>,
 }
 
 impl MachineEnvironment {
+    /// Adds the error counters of an RDMA port, or else of the ports below its interface.
+    pub(crate) fn with_port_counters(self, rdma: Option<(&str, u32)>) -> Self {
+        let interface = self.interface.as_ref().map(|interface| interface.name.as_str());
+        Self { port_counters: PortCounters::read_used(Path::new("/"), rdma, interface), ..self }
+    }
+
     /// Returns the reason why measurements here are emulated, or `None` if they use real hardware.
     #[must_use]
     pub fn emulated(&self) -> Option<String> {
@@ -101,6 +111,7 @@ pub fn environment(ip: IpAddr) -> MachineEnvironment {
         interface: name.map(|name| NetworkInterface::read(Path::new("/"), &name)),
         devices: RdmaDevice::all(Path::new("/")),
         others_busy: None,
+        port_counters: Vec::new(),
     }
 }
 

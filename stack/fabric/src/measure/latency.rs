@@ -37,6 +37,11 @@ impl LatencyHistogram {
         self.0.len()
     }
 
+    /// Returns the number of latencies of at least these nanoseconds.
+    pub(crate) fn count_from(&self, nanoseconds: u64) -> u64 {
+        self.0.count_between(nanoseconds, LATENCY_MAX_NS)
+    }
+
     /// Returns the quantiles, or `None` if the histogram is empty.
     #[must_use]
     pub fn quantiles(&self) -> Option<LatencyQuantiles> {

@@ -38,6 +38,7 @@ impl RingNode {
         }
         let ring = self.history.ring;
         for seq in self.history.lost(token.seq).into_iter().take(WANTED) {
+            self.tally.missed += 1;
             let wanted = RetransmitRequest { ring, seq };
             if token.wanted.len() < WANTED && !token.wanted.contains(&wanted) {
                 token.wanted.push(wanted);

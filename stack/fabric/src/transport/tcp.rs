@@ -4,6 +4,7 @@
 mod bundle;
 mod connector;
 mod link;
+mod retransmits;
 
 use std::net::TcpListener;
 use std::os::fd::AsFd;
@@ -68,43 +69,6 @@ struct TcpTransport {
     /// The node that is read first. It is the one after the last sender, so that none starves.
     next: usize,
     refused: u64,
-    /// The retransmissions when the transport was linked.
-    initial_retransmits: RetransmitCounts,
-}
-
-/// The retransmissions of the whole network namespace, which includes those of other programs.
-#[derive(Clone, Copy)]
-struct RetransmitCounts {
-    /// `RetransSegs` of RFC 4022.
-    all: u64,
-    /// Those whose receiver has reported a duplicate (RFC 2883). TCP repeats a segment whenever a busy receiver is late,
-    /// although nothing was lost.
-    needless: u64,
-}
-
-impl RetransmitCounts {
-    fn read() -> Self {
-        Self {
-            all: kernel_counter("/proc/net/snmp", "Tcp: ", "RetransSegs"),
-            needless: kernel_counter("/proc/net/netstat", "TcpExt: ", "TCPDSACKRecv"),
-        }
-    }
-
-    /// Returns how many segments had to be sent again since an earlier reading.
-    fn needed_since(self, earlier: Self) -> u64 {
-        self.all.saturating_sub(earlier.all).saturating_sub(self.needless.saturating_sub(earlier.needless))
-    }
-}
-
-/// Reads a counter from a table that has a line of names and a line of values for each prefix.
-fn kernel_counter(path: &str, prefix: &str, counter: &str) -> u64 {
-    let table = std::fs::read_to_string(path).unwrap_or_default();
-    let mut lines = table.lines().filter_map(|line| line.strip_prefix(prefix));
-    let names = lines.next().unwrap_or_default();
-    let values = lines.next().unwrap_or_default();
-    let column = names.split(' ').position(|name| name == counter);
-    let value = column.and_then(|column| values.split(' ').nth(column));
-    value.and_then(|value| value.parse().ok()).unwrap_or_default()
 }
 
 impl TcpTransport {
@@ -117,8 +81,7 @@ impl TcpTransport {
     ) -> Result<Self, Error> {
         let mut connector = TcpConnector::new(listener, interface, own, super::udp::parse(addresses)?)?;
         let links = connector.connect_all(LINK_LIMIT)?;
-        let initial_retransmits = RetransmitCounts::read();
-        Ok(Self { links, connector, reconnects: 0, waiting, next: 0, refused: 0, initial_retransmits })
+        Ok(Self { links, connector, reconnects: 0, waiting, next: 0, refused: 0 })
     }
 
     /// Reconnects the lost connections.
@@ -246,10 +209,16 @@ impl Transport for TcpTransport {
     }
 
     fn counters(&self) -> TransportCounters {
-        let retransmits = RetransmitCounts::read().needed_since(self.initial_retransmits);
-        let refused = self.refused;
-        let reconnects = self.reconnects;
-        TransportCounters { refused, retransmits, reconnects, ..TransportCounters::default() }
+        let links = self.links.iter().enumerate();
+        let counts =
+            Vec::from_iter(links.filter_map(|(node, link)| Some((node, link.as_ref()?.retransmits()))));
+        TransportCounters {
+            refused: self.refused,
+            retransmits: counts.iter().map(|(_, count)| count).sum(),
+            worst_receiver: counts.into_iter().max_by_key(|(_, count)| *count),
+            reconnects: self.reconnects,
+            ..TransportCounters::default()
+        }
     }
 }
 

@@ -6,7 +6,9 @@
  * STAND_IN_FABRIC    a folder that all processes share. The file `log` there has the complaints.
  * STAND_IN_ADAPTERS  a folder like /sys/class/infiniband. A port may have the further files `stand_in/mtu` (an ibv_mtu),
  *                    `stand_in/flags`, `stand_in/bytes_per_s`, `stand_in/short_ns` (what a short message takes instead),
- *                    `stand_in/is_dead` and `stand_in/loses_one_in`. RC counts such a loss in `hw_counters`, and still delivers.
+ *                    `stand_in/is_dead` and `stand_in/loses_one_in`. RC counts such a loss in `hw_counters`, and still delivers;
+ *                    a message that no other follows waits for the timeout. With `stand_in/slow_member` or `stand_in/late_member`,
+ *                    half of the times that the device is opened give a quarter of the rate, or three times the delay.
  *
  * ibv_post_send returns when its requests have completed. All processes share one lock, so none may be frozen. */
 #define _GNU_SOURCE
@@ -116,7 +118,7 @@ __attribute__((constructor)) static void join_fabric(void) {
     close(memory);
     /* The others move data with process_vm_writev(2). */
     prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY);
-    srandom(getpid());
+    srandom(getpid() ^ time(NULL));
 }
 
 static int is_alive(pid_t process) { return process && kill(process, 0) == 0; }
@@ -150,6 +152,8 @@ static struct port read_port(struct ibv_device *device, int number) {
     port.mtu = NUMBER("stand_in/mtu", 0) ?: IBV_MTU_4096;
     port.bytes_per_s = NUMBER("stand_in/bytes_per_s", 0);
     port.short_ns = NUMBER("stand_in/short_ns", 0);
+    if (NUMBER("stand_in/slow_member", 0) && random() % 2) port.bytes_per_s /= 4;
+    if (NUMBER("stand_in/late_member", 0) && random() % 2) port.short_ns *= 3;
     port.is_dead = NUMBER("stand_in/is_dead", 0);
     port.loses_one_in = NUMBER("stand_in/loses_one_in", 0);
     port.is_ethernet = *port_file(device, number, "link_layer", 0) == 'E';
@@ -304,14 +308,15 @@ static int post_send(struct ibv_qp *qp, struct ibv_send_wr *wr, struct ibv_send_
     for (; (*bad = wr); wr = wr->next) {
         struct ibv_sge sge = wr->num_sge ? *wr->sg_list : (struct ibv_sge){0};
         int is_read = wr->opcode == IBV_WR_RDMA_READ, is_inline = wr->send_flags & IBV_SEND_INLINE;
+        int is_lost = pair->port.loses_one_in && random() % pair->port.loses_one_in == 0, is_ud = pair->type == IBV_QPT_UD;
         wait_for_wire(&pair->port, sge.length);
+        if (is_lost && !is_ud && !wr->next) usleep((4096L << pair->attr.timeout) / 1000);
 
         LOCK;
         NEED(qp->state == IBV_QPS_RTS && wr->num_sge <= 1, EINVAL);
         NEED(++pair->unsignaled <= pair->cap.max_send_wr, ENOMEM);
         NEED(!is_inline || (!is_read && sge.length <= pair->cap.max_inline_data), EINVAL);
         NEED(is_inline || !wr->num_sge || may_access(pair, sge.lkey, 0, sge.addr, sge.length, is_read ? IBV_ACCESS_LOCAL_WRITE : 0), EINVAL);
-        int is_lost = pair->port.loses_one_in && random() % pair->port.loses_one_in == 0, is_ud = pair->type == IBV_QPT_UD;
         if (is_lost && !is_ud) count_retransmission(qp->context->device, pair->attr.port_num);
         enum ibv_wc_status status = is_lost && is_ud ? IBV_WC_SUCCESS : transfer(pair, wr, (char *)sge.addr, sge.length);
         if (status != IBV_WC_SUCCESS || wr->send_flags & IBV_SEND_SIGNALED) {

@@ -1,4 +1,6 @@
-/* delay PORT BRIDGE NANOSECONDS: delays the short IPv4 packets that enter a bridge by one port. Not every kernel has netem.
+/* delay PORT BRIDGE NANOSECONDS [LATER]: delays the short IPv4 packets that enter a bridge by one port. Not every kernel has netem.
+ *
+ * With LATER, half of the source ports get that delay instead, as behind a bond with a late member.
  *
  * It takes a copy of each such packet, and hands that to the bridge later. A rule of nftables must drop the original.
  * It goes into the background when it is ready, and ends with its PID namespace. */
@@ -15,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SHORT = 256, SECOND = 1000000000 };
+enum { SHORT = 256, SECOND = 1000000000, SOURCE_PORT_LOW_BYTE = 10 + 14 + 20 + 1 };
 
 static int open_on(const char *interface, int protocol) {
     struct sock_filter short_ipv4[] = {
@@ -34,7 +36,7 @@ static int open_on(const char *interface, int protocol) {
 }
 
 int main(int count, char **words) {
-    if (count != 4) errx(2, "usage: delay PORT BRIDGE NANOSECONDS");
+    if (count < 4) errx(2, "usage: delay PORT BRIDGE NANOSECONDS [LATER]");
     int port = open_on(words[1], ETH_P_ALL), bridge = open_on(words[2], 0);
     if (daemon(1, 0)) err(1, "daemon");
 
@@ -43,7 +45,7 @@ int main(int count, char **words) {
         ssize_t length = read(port, packet, sizeof packet);
         if (length < 0 || ioctl(port, SIOCGSTAMPNS, &due)) return 1;
 
-        long nanoseconds = due.tv_nsec + atol(words[3]);
+        long nanoseconds = due.tv_nsec + atol(words[packet[SOURCE_PORT_LOW_BYTE] & 2 ? count - 1 : 3]);
         due = (struct timespec){due.tv_sec + nanoseconds / SECOND, nanoseconds % SECOND};
         clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &due, NULL);
         /* A packet that the bridge does not take is lost, as on a wire. */

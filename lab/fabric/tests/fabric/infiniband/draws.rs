@@ -112,14 +112,15 @@ impl DrawnHosts {
         println!("{:.2}: {headline}", self.factor);
 
         let truth = match self.factor {
-            ..1.0 => &["is worse", "no gain"][..],
-            1.0 => &["no gain"],
-            _ => &["is better"],
+            ..1.0 => &["worse", "no gain", "the same"][..],
+            1.0 => &["no gain", "the same"],
+            _ => &["better"],
         };
-        let is_true = truth.iter().any(|words| headline.contains(words));
+        let clause = headline.split(';').find(|clause| clause.contains("bandwidth")).unwrap_or(headline);
+        let is_true = truth.iter().any(|words| clause.contains(words));
         let is_about_ipoib = headline.starts_with("Compared with IPoIB")
             && report["answer"]["reasons"][0].as_str().unwrap().contains(FIRST_IPOIB);
-        assert!(is_about_ipoib && (is_true || headline.contains("is unknown")), "{self:?}\n{text}");
+        assert!(is_about_ipoib && (is_true || clause.contains("is unknown")), "{self:?}\n{text}");
         is_true
     }
 }

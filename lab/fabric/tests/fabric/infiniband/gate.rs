@@ -4,7 +4,7 @@
 
 use std::fs;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use fencelab_peers::is_campaign;
 use proptest::prelude::*;
@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 
 use super::made_up::{HOSTS, IpoibShape, MadeUpHosts, MadeUpPort};
 
-/// The benches mostly wait, so several run at a time.
-const AT_ONCE: usize = 8;
 const LOOPS_PER_PROCESSOR: usize = 4;
 const IP_MEGABITS: u32 = 40;
+/// The number of hosts of the large site in a campaign.
+const MANY_HOSTS: usize = 16;
 /// The time by which each port delays a short message. One port with three times as much doubles a round trip.
 const SHORT_NS: u32 = 1_000_000;
 /// A lossy port loses one of this many packets.
@@ -32,14 +32,24 @@ struct DrawnSite {
     ip: &'static str,
     rdma: &'static str,
     replays_corosync: bool,
+    has_lossy_neighbour: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Damage {
     Dead,
     Lossy,
-    HalfAsFast,
+    /// The rate falls to this percentage.
+    Slower(u32),
     TwiceAsLate,
+    /// The rate is a quarter for this many seconds in four.
+    Flapping(u32),
+    /// Half of the connections get a quarter of the rate.
+    SlowMember,
+    /// Half of the connections are twice as late.
+    LateMember,
+    /// Only IP packets of the size of corosync's messages are lost, so only a replay shows it.
+    LosesMessages,
 }
 
 /// What a regression strikes.
@@ -74,21 +84,46 @@ fn sites() -> impl Strategy<Value = DrawnSite> {
         ip,
         rdma,
         replays_corosync: false,
+        has_lossy_neighbour: false,
     })
 }
 
-fn regressions() -> impl Strategy<Value = Regression> {
-    use Damage::{Dead, HalfAsFast, Lossy, TwiceAsLate};
+fn regressions(site: DrawnSite) -> impl Strategy<Value = Regression> {
+    use Damage::{Dead, Flapping, LateMember, LosesMessages, Lossy, SlowMember, Slower, TwiceAsLate};
     use Extent::{Host, Port, Transport};
 
+    let mut damages = vec![Dead, Lossy, Slower(50), Slower(85), TwiceAsLate];
+    // A fault that comes and goes can spare every run by chance, which must not fail CI.
+    if is_campaign() {
+        damages.extend([Slower(85), Flapping(2), Flapping(3), SlowMember, SlowMember, LateMember]);
+        damages.extend(if site.replays_corosync { &[LosesMessages; 3][..] } else { &[] });
+    }
     let extents = select(vec![Host, Port, Transport { is_rdma: false }, Transport { is_rdma: true }]);
-    (select(&[Dead, Lossy, HalfAsFast, TwiceAsLate]), extents, 0..12_usize, 0..2_usize)
+    (select(damages), extents, 0..48_usize, 0..2_usize)
         .prop_map(|(damage, extent, host, network)| Regression { damage, extent, host, network })
 }
 
 /// Returns the command that sets the rate of an interface.
 fn shape_ip(interface: &str, megabits: u32) -> String {
     format!("tc qdisc replace dev {interface} root tbf rate {megabits}mbit burst 34k latency 40ms")
+}
+
+/// Makes an interface like a bond with a slow member. The source port chooses the member.
+fn add_slow_member(hosts: &mut MadeUpHosts, host: usize, interface: &str) {
+    hosts.prepare_on(host, &format!("tc qdisc replace dev {interface} root handle 1: htb default 1"));
+    for (class, megabits) in [(1, IP_MEGABITS), (2, IP_MEGABITS / 4)] {
+        let limit = format!("htb rate {megabits}mbit burst 34k cburst 34k quantum 34000");
+        hosts.prepare_on(host, &format!("tc class add dev {interface} parent 1: classid 1:{class} {limit}"));
+    }
+    let chain = "add table ip f; add chain ip f o { type filter hook output priority 0; }";
+    let rule = format!("oifname {interface} th sport & 2 == 2 meta priority set 1:2");
+    hosts.prepare_on(host, &format!("nft '{chain}; add rule ip f o {rule}'"));
+}
+
+/// Sets a rate to a quarter for some seconds in four. `set_rate` returns the command for a divisor.
+fn flap(hosts: &mut MadeUpHosts, host: usize, seconds: u32, set_rate: impl Fn(u32) -> String) {
+    let [slow, sound] = [4, 1].map(set_rate);
+    hosts.keep_running_on(host, &format!("{slow}; sleep {seconds}; {sound}; sleep {}", 4 - seconds));
 }
 
 /// Returns a transcript in which two nodes of a ring of three send 120 messages.
@@ -159,6 +194,9 @@ impl DrawnSite {
     fn compare(self, baseline: &Value, regression: Option<Regression>) -> (String, bool) {
         let (mut hosts, networks) = self.build();
         let damaged = regression.map_or_else(Vec::new, |it| it.apply(self, &mut hosts, &networks));
+        if self.has_lossy_neighbour {
+            hosts.add_lossy_neighbour(0, networks.iter().filter_map(|(_, port)| *port));
+        }
         fs::write(hosts.path("before.json"), baseline.to_string()).unwrap();
 
         let (report, code) = self.measure(&hosts, "--baseline before.json");
@@ -168,8 +206,8 @@ impl DrawnSite {
         let is_found = code == Some(1)
             && regression.is_some_and(|it| is_named(&report, HOSTS[it.host % self.hosts], &damaged));
         println!("{verdict}, named: {is_found}: {regression:?} on {self:?}");
-        if !is_found && verdict != "same" {
-            println!("{:#}", report["answer"]["reasons"]);
+        if !is_found && (regression.is_some() || code != Some(0)) {
+            println!("{:#}\n{}", report["answer"]["reasons"], report["comparison"]["figures"][0]);
         }
         (verdict, is_found)
     }
@@ -186,22 +224,37 @@ impl Regression {
         };
         let mut damaged = Vec::new();
         for (interface, port) in struck {
+            let spares_rdma =
+                self.extent == Extent::Transport { is_rdma: false } || self.damage == Damage::LosesMessages;
+            let port = port.filter(|_| !spares_rdma);
             if self.extent != (Extent::Transport { is_rdma: true }) || port.is_none() {
                 self.damage_ip(hosts, host, site.ip, interface);
                 damaged.push(format!("({interface},"));
             }
-            if let Some(port) = port.filter(|_| self.extent != Extent::Transport { is_rdma: false }) {
-                let (file, value) = match self.damage {
-                    Damage::Dead => ("is_dead", 1),
-                    Damage::Lossy => ("loses_one_in", LOSES_ONE_IN),
-                    Damage::HalfAsFast => ("bytes_per_s", site.rdma_bytes_per_s() / 2),
-                    Damage::TwiceAsLate => ("short_ns", 3 * SHORT_NS),
-                };
-                hosts.write_on(host, &format!("{}/stand_in/{file}", port.folder()), value);
+            if let Some(port) = port {
+                self.damage_rdma(hosts, host, site.rdma_bytes_per_s(), port);
                 damaged.push(format!("({})", port.device));
             }
         }
         damaged
+    }
+
+    fn damage_rdma(self, hosts: &mut MadeUpHosts, host: usize, bytes_per_s: u32, port: MadeUpPort) {
+        let (file, value) = match self.damage {
+            Damage::Dead => ("is_dead", 1),
+            Damage::Lossy | Damage::LosesMessages => ("loses_one_in", LOSES_ONE_IN),
+            Damage::Slower(percent) => ("bytes_per_s", bytes_per_s / 100 * percent),
+            Damage::TwiceAsLate => ("short_ns", 3 * SHORT_NS),
+            Damage::SlowMember => ("slow_member", 1),
+            Damage::LateMember => ("late_member", 1),
+            Damage::Flapping(seconds) => {
+                let file = format!("{}/{}/stand_in/bytes_per_s", HOSTS[host], port.folder());
+                let set_rate =
+                    |divisor| format!("echo {} >{file}.new; mv {file}.new {file}", bytes_per_s / divisor);
+                return flap(hosts, host, seconds, set_rate);
+            }
+        };
+        hosts.write_on(host, &format!("{}/stand_in/{file}", port.folder()), value);
     }
 
     fn damage_ip(self, hosts: &mut MadeUpHosts, host: usize, protocol: &str, interface: &str) {
@@ -210,16 +263,22 @@ impl Regression {
         } else {
             String::new()
         };
-        let drop = |which: &str| {
-            format!(
-                "nft 'add table ip f; add chain ip f i {{ type filter hook input priority 0; }}; add rule ip f i iifname {interface} {only} {which} drop'"
-            )
-        };
+        let dead = format!("iifname {interface} {only}");
+        let lossy = format!("{dead} numgen random mod {LOSES_ONE_IN} 0");
+        let delays = format!("net/{interface}/short_ns");
         match self.damage {
-            Damage::Dead => hosts.prepare_on(host, &drop("")),
-            Damage::Lossy => hosts.prepare_on(host, &drop(&format!("numgen random mod {LOSES_ONE_IN} 0"))),
-            Damage::HalfAsFast => hosts.prepare_on(host, &shape_ip(interface, IP_MEGABITS / 2)),
-            Damage::TwiceAsLate => hosts.write_on(host, &format!("net/{interface}/short_ns"), 3 * SHORT_NS),
+            Damage::Dead => hosts.drop_on(host, &dead),
+            Damage::Lossy => hosts.drop_on(host, &lossy),
+            Damage::LosesMessages => hosts.drop_on(host, &format!("meta length 500-1500 {lossy}")),
+            Damage::Slower(percent) => {
+                hosts.prepare_on(host, &shape_ip(interface, IP_MEGABITS * percent / 100))
+            }
+            Damage::Flapping(seconds) => {
+                flap(hosts, host, seconds, |divisor| shape_ip(interface, IP_MEGABITS / divisor))
+            }
+            Damage::SlowMember => add_slow_member(hosts, host, interface),
+            Damage::TwiceAsLate => hosts.write_on(host, &delays, 3 * SHORT_NS),
+            Damage::LateMember => hosts.write_on(host, &delays, format!("{SHORT_NS} {}", 3 * SHORT_NS)),
         }
     }
 }
@@ -233,6 +292,7 @@ fn is_named(report: &Value, host: &str, damaged: &[String]) -> bool {
             reasons.iter().any(|line| line.starts_with(&format!("New since the baseline: {host}:")));
         let lines = reasons.iter().filter(|line| {
             line.contains(&format!("on every link of {host}"))
+                || line.contains(&format!("the packets that {host} receives"))
                 || (has_warning && line.contains("no longer connects"))
         });
         Vec::from_iter(lines)
@@ -241,28 +301,46 @@ fn is_named(report: &Value, host: &str, damaged: &[String]) -> bool {
         && HOSTS.iter().all(|other| *other == host || blames(other).is_empty())
 }
 
-/// Does the jobs with several threads, and returns their results in order.
+/// Does each job in a thread of its own, because the benches mostly wait. Returns the results in order.
 fn in_parallel<J: Sync, T: Send>(jobs: &[J], work: impl Fn(&J) -> T + Sync) -> Vec<T> {
-    let next = AtomicUsize::new(0);
-    let worker = || {
-        let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        Vec::from_iter(indexes.map_while(|index| Some((index, work(jobs.get(index)?)))))
-    };
-    let mut results: Vec<_> = std::thread::scope(|scope| {
-        let threads = Vec::from_iter((0..AT_ONCE).map(|_| scope.spawn(worker)));
-        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
-    });
-    results.sort_by_key(|(index, _)| *index);
-    results.into_iter().map(|(_, result)| result).collect()
+    std::thread::scope(|scope| {
+        let threads = Vec::from_iter(jobs.iter().map(|job| scope.spawn(|| work(job))));
+        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+    })
 }
 
-/// Threads that keep every processor busy until they are dropped.
-struct BusyLoops(Arc<AtomicBool>);
+/// A site, with what is changed for each of its comparisons.
+struct SiteTrials {
+    site: DrawnSite,
+    regressions: Vec<Option<Regression>>,
+}
+
+impl SiteTrials {
+    /// Returns for each comparison whether it had a regression, and its result. The last unchanged one has a lossy neighbour.
+    fn run(&self) -> Vec<(bool, (String, bool))> {
+        let baseline = self.site.baseline();
+        let last_unchanged = self.regressions.iter().rposition(Option::is_none);
+        let compare = |(index, regression): &(usize, Option<Regression>)| {
+            let site = DrawnSite { has_lossy_neighbour: Some(*index) == last_unchanged, ..self.site };
+            (regression.is_some(), site.compare(&baseline, *regression))
+        };
+        let jobs = Vec::from_iter(self.regressions.iter().copied().enumerate());
+        // A campaign has enough sites to fill the machine.
+        if is_campaign() { jobs.iter().map(compare).collect() } else { in_parallel(&jobs, compare) }
+    }
+}
+
+pub(super) fn processors() -> usize {
+    std::thread::available_parallelism().unwrap().get()
+}
+
+/// Threads that keep processors busy until they are dropped.
+pub(super) struct BusyLoops(Arc<AtomicBool>);
 
 impl BusyLoops {
-    fn start() -> Self {
+    pub(super) fn start(count: usize) -> Self {
         let is_over = Arc::new(AtomicBool::new(false));
-        for _ in 0..LOOPS_PER_PROCESSOR * std::thread::available_parallelism().unwrap().get() {
+        for _ in 0..count {
             let is_over = Arc::clone(&is_over);
             std::thread::spawn(move || {
                 while !is_over.load(Ordering::Relaxed) {
@@ -283,7 +361,7 @@ impl Drop for BusyLoops {
 #[test]
 fn the_gate_fails_for_regressions_and_only_for_them() {
     let (site_count, worse_count, unchanged_count) = if is_campaign() { (10, 40, 20) } else { (2, 4, 2) };
-    let _loops = is_campaign().then(BusyLoops::start);
+    let _loops = is_campaign().then(|| BusyLoops::start(LOOPS_PER_PROCESSOR * processors()));
     // PROPTEST_RNG_SEED draws other sites and regressions.
     let config = Config::default();
     let mut runner = if config.rng_seed == RngSeed::Random {
@@ -293,16 +371,23 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
     };
     let mut sites = Vec::from_iter((0..site_count).map(|_| sites().new_tree(&mut runner).unwrap().current()));
     sites.iter_mut().step_by(3).for_each(|site| site.replays_corosync = true);
-    let mut draws = Vec::from_iter(
-        (0..worse_count).map(|_| Some(regressions().new_tree(&mut runner).unwrap().current())),
-    );
-    draws.splice(..0, vec![None; unchanged_count]);
+    let unchanged = |site| SiteTrials { site, regressions: vec![None; unchanged_count / site_count] };
+    let mut trials = Vec::from_iter(sites.into_iter().map(unchanged));
+    // The large site of a campaign stays unchanged. The stand-in for libibverbs has too few queue pairs for it.
+    let mut large = is_campaign().then(|| trials.remove(1));
+    if let Some(SiteTrials { site, .. }) = &mut large {
+        *site = DrawnSite { hosts: MANY_HOSTS, has_roce: false, has_infiniband: false, ..*site };
+    }
+    for index in (0..trials.len()).cycle().take(worse_count) {
+        let regression = regressions(trials[index].site).new_tree(&mut runner).unwrap().current();
+        trials[index].regressions.insert(1, Some(regression));
+    }
+    trials.extend(large);
 
-    let baselines = in_parallel(&sites, |site| site.baseline());
-    let jobs = Vec::from_iter(draws.into_iter().zip(sites.iter().zip(&baselines).cycle()));
-    let results = in_parallel(&jobs, |(regression, (site, baseline))| site.compare(baseline, *regression));
-
-    let (unchanged, worse) = results.split_at(unchanged_count);
+    let results = in_parallel(&trials, SiteTrials::run).concat();
+    let [unchanged, worse] = &[false, true].map(|has_regression| {
+        Vec::from_iter(results.iter().filter(|it| it.0 == has_regression).map(|it| it.1.clone()))
+    });
     let count = |results: &[(String, bool)], wanted: &str| {
         results.iter().filter(|(verdict, _)| verdict == wanted).count()
     };

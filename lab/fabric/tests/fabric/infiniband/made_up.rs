@@ -8,7 +8,8 @@ use std::process::Command;
 use fencelab_peers::{ProgramOutput, run};
 use serde_json::Value;
 
-pub(super) const HOSTS: [&str; 10] = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j"];
+pub(super) const HOSTS: [&str; 16] =
+    ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o", "p"];
 /// The subnet of the interface that [`MadeUpHosts::add_ipoib`] makes first.
 pub(super) const FIRST_IPOIB: &str = "10.77.1.0/24";
 
@@ -140,6 +141,27 @@ impl MadeUpHosts {
         }
     }
 
+    /// Starts another program on a host. It loses TCP segments, and packets on some RDMA ports.
+    pub(super) fn add_lossy_neighbour(&mut self, host: usize, ports: impl Iterator<Item = MadeUpPort>) {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/fabric/tests/fabric/infiniband/neighbour.c");
+        writeln!(self.script, "test -e neighbour || cc '{source}' -o neighbour").unwrap();
+        self.drop_on(host, "iifname lo tcp dport 8873");
+        let counter =
+            |port: MadeUpPort| format!(" {}/{}/hw_counters/packet_seq_err", HOSTS[host], port.folder());
+        self.prepare_on(host, &format!("./neighbour{}", String::from_iter(ports.map(counter))));
+    }
+
+    /// Drops the packets that reach a host and match a rule of nftables.
+    pub(super) fn drop_on(&mut self, host: usize, rule: &str) {
+        let chain = "add table ip f; add chain ip f i { type filter hook input priority 0; }";
+        self.prepare_on(host, &format!("nft '{chain}; add rule ip f i {rule} drop'"));
+    }
+
+    /// Repeats some commands in the network of a host, for as long as the bench runs.
+    pub(super) fn keep_running_on(&mut self, host: usize, commands: &str) {
+        self.prepare_on(host, &format!("sh -c 'while :; do {commands}; done' >/dev/null 2>&1 &"));
+    }
+
     pub(super) fn limit_rdma(&self, port: MadeUpPort, megabits: f64) {
         self.write(&format!("{}/stand_in/bytes_per_s", port.folder()), |_| {
             format!("{:.0}", megabits * 125e3)
@@ -215,7 +237,7 @@ impl MadeUpHosts {
         let port = self.add_iwarp(device);
         self.write_all(&port.folder(), &[("gid_attrs/types/3", "RoCE v2")]);
         self.write(&format!("{}/gids/3", port.folder()), |host| {
-            format!("0000:0000:0000:0000:0000:ffff:0a4d:000{host:x}")
+            format!("0000:0000:0000:0000:0000:ffff:0a4d:{host:04x}")
         });
         port
     }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::assert_has;
+use super::gate::{BusyLoops, processors};
 use super::made_up::MadeUpHosts;
 
 const OPTIONS: &str =
@@ -29,7 +30,7 @@ fn compare(hosts: &MadeUpHosts, code: i32) -> (Value, String) {
 }
 
 #[test]
-fn a_host_whose_loopback_is_slow_too_leaves_the_gate_undecided() {
+fn a_host_whose_loopback_is_slow_too_leaves_the_gate_undecided_only_if_it_is_busy() {
     let mut hosts = with_limit(2);
     // Idle hosts with real cards would need no control.
     for host in ["a", "b"] {
@@ -39,22 +40,24 @@ fn a_host_whose_loopback_is_slow_too_leaves_the_gate_undecided() {
     hosts.prepare_on(1, &throttle("eth0"));
     hosts.prepare_on(1, &throttle("lo"));
 
-    let (report, _) = compare(&hosts, 8);
+    let loops = BusyLoops::start(processors().div_ceil(4));
+    let (mut report, _) = compare(&hosts, 8);
+    drop(loops);
 
     assert_has(report["answer"]["what"].as_str().unwrap(), "b was too busy to tell");
     let repeats = report["transports"][0]["pairs"][0]["alone"]["gigabits_per_s"][1].as_array().unwrap();
     assert_eq!(repeats.len(), 15);
+
+    report["environments"].as_array_mut().unwrap().iter_mut().for_each(|host| host["others_busy"] = 0.into());
+    std::fs::write(hosts.path("idle.json"), report.to_string()).unwrap();
+    assert_eq!(hosts.run("\"$0\" bench fabric --report idle.json --baseline good.json").code, Some(1));
 }
 
 #[test]
 fn a_cable_that_loses_only_long_frames_is_worse() {
     let mut hosts = with_limit(3);
     save_baseline(&hosts);
-    hosts.prepare_on(
-        2,
-        "nft 'add table ip f; add chain ip f i { type filter hook input priority 0; }; \
-         add rule ip f i iifname eth0 meta length gt 1000 numgen inc mod 10 0 drop'",
-    );
+    hosts.drop_on(2, "iifname eth0 meta length gt 1000 numgen inc mod 10 0");
 
     let (report, _) = compare(&hosts, 1);
 

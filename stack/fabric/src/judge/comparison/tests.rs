@@ -1,5 +1,6 @@
 //! Tests of the comparison with a baseline and of the matrix, on reports whose figures are made up.
 
+mod every_run;
 mod repeats;
 
 use serde_json::json;
@@ -337,4 +338,40 @@ fn the_slowest_messages_count_if_a_run_has_enough() {
         BaselineComparison::new(&before, &now, false).verdict
     };
     assert_eq!([verdict(100), verdict(99)], [FabricChange::Worse, FabricChange::Same]);
+}
+
+#[test]
+fn idle_tokens_do_not_dilute_the_loss_of_a_replay_and_its_receiver_is_named() {
+    let ring = |retransmits: u32| {
+        let figures =
+            json!({"received": 56, "retransmits": retransmits, "runtime_s": 1, "rotation_mean_us": 50});
+        let runs = vec![json!({"figures": figures, "quantiles": {}, "missed": [0, 0, retransmits]}); 5];
+        let case = json!({"load": "ring", "bytes": 0, "offer": "56 recorded messages", "runs": runs});
+        let mut report = report();
+        report.transports[0].cases = vec![serde_json::from_value(case).unwrap()];
+        report
+    };
+
+    let text = answer(&ring(0), &ring(3));
+
+    assert!(text.ends_with("and is now 2.61 %. It is worse for the packets that c receives."), "{text}");
+}
+
+#[test]
+fn the_counter_of_a_whole_port_fails_nothing() {
+    let verdict = |format: &str, figure: &str| {
+        let mut before = old_report();
+        (before.fabric, before.transports[0].kind) = (format.to_owned(), "rc".parse().unwrap());
+        let mut now = before.clone();
+        now.transports[0].cases[0]
+            .runs
+            .iter_mut()
+            .for_each(|run| run.figures.extend([(figure.to_owned(), 50.0)]));
+        BaselineComparison::new(&before, &now, false).verdict
+    };
+
+    assert_eq!(verdict("2.1", "port_retransmits"), FabricChange::Same);
+    assert_eq!(verdict("2.1", "transport_retransmits"), FabricChange::Worse);
+    // Until then, that figure was the counter of the port.
+    assert_eq!(verdict("2.0", "transport_retransmits"), FabricChange::Undecided);
 }

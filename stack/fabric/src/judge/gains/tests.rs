@@ -87,10 +87,53 @@ fn each_need_says_whether_rdma_gains_over_ipoib() {
              10.0 ms with RC; 80.0 ms with IPoIB.",
             "Locks without contention, wait (128 B): RDMA is better by a factor of 10.00 (9.71 to 10.30). 4.00 us with RC; \
              40.0 us with IPoIB.",
-            "Locks with contention, rate (128 B): this run shows no gain from RDMA, at a factor of 1.01 (0.98 to 1.04). \
+            "Locks with contention, rate (128 B): RDMA and IP are about the same, at a factor of 1.01 (0.98 to 1.04). \
              1\u{202f}010 locks/s with RC; 1\u{202f}000 locks/s with IPoIB.",
         ]
     );
+}
+
+/// Returns a report in which RDMA and IPoIB fill the link. RDMA needs a fortieth of the processor time.
+fn with_full_link() -> FabricReport {
+    let mut report = report();
+    for (row, seconds) in [(1, 0.6), (2, 0.015)] {
+        let mut stream = case(LoadKind::Stream, 65_536, None, "gigabits_per_s", 95.0);
+        let figures = [("asks_s_per_gb", seconds), ("answers_s_per_gb", seconds), ("cpu_error_us", 0.1)];
+        stream
+            .runs
+            .iter_mut()
+            .for_each(|run| run.figures.extend(figures.map(|(name, it)| (name.to_owned(), it))));
+        report.transports[row].cases[4] = stream;
+    }
+    report
+}
+
+#[test]
+fn the_headline_has_both_ways_of_waiting_and_the_processor_time() {
+    let mut report = with_full_link();
+    for (row, latency_us) in [(1, 8.0), (2, 0.5)] {
+        let mut polled = TransportResults { waiting: WaitMode::Polled, ..report.transports[row].clone() };
+        polled.cases[2] = case(LoadKind::PingPong, 64, None, "latency_p50_us", latency_us);
+        report.transports.push(polled);
+    }
+    assert_eq!(
+        headline(&report),
+        "Compared with IPoIB, RDMA is better in latency with polling (0.500 against 8.00 us), latency with sleeping (1.00 \
+         against 10.0 us) and processor time (0.030 against 1.20 s/GB); about the same in bandwidth (95.0 against 95.0 Gbit/s)."
+    );
+
+    report.transports[3].cases[4] = case(LoadKind::Stream, 65_536, None, "gigabits_per_s", 40.0);
+    assert!(headline(&report).contains("bandwidth with polling (95.0 against 40.0 Gbit/s)"));
+}
+
+#[test]
+fn only_a_link_without_any_difference_shows_no_gain() {
+    let mut report = with_full_link();
+    report.transports[2].cases[2] = report.transports[1].cases[2].clone();
+    assert!(!headline(&report).contains("no gain"), "{}", headline(&report));
+
+    report.transports[2].cases[4] = report.transports[1].cases[4].clone();
+    assert!(headline(&report).contains("RDMA shows no gain in latency"), "{}", headline(&report));
 }
 
 #[test]

@@ -45,6 +45,8 @@ pub(super) struct FramedConnection {
     /// The bytes that the kernel has not accepted yet.
     pub(super) outbox: Vec<u8>,
     pub(super) is_open: bool,
+    /// The retransmissions of the lost connections that this one replaces.
+    pub(super) earlier_retransmits: u64,
 }
 
 impl FramedConnection {
@@ -57,7 +59,22 @@ impl FramedConnection {
         let inbox = Vec::with_capacity(READ_BYTES);
         let scratch = vec![0; READ_BYTES];
         let outbox = Vec::new();
-        Ok(Self { stream, read_timeout, write_timeout, inbox, start: 0, scratch, outbox, is_open: true })
+        Ok(Self {
+            stream,
+            read_timeout,
+            write_timeout,
+            inbox,
+            start: 0,
+            scratch,
+            outbox,
+            is_open: true,
+            earlier_retransmits: 0,
+        })
+    }
+
+    /// Returns how many segments had to be sent again to this node.
+    pub(super) fn retransmits(&self) -> u64 {
+        self.earlier_retransmits + super::retransmits::needed(&self.stream)
     }
 
     /// Returns the next complete message among the bytes that were read.

@@ -28,7 +28,7 @@ impl From<CounterValues> for TransportCounters {
             dropped: no_buffer,
             rnr: not_ready.unwrap_or(0),
             is_rnr_unknown: not_ready.is_none(),
-            retransmits,
+            port_retransmits: retransmits,
             ..Self::default()
         }
     }

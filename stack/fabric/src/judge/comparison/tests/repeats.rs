@@ -18,7 +18,7 @@ fn open_at_end(now: &FabricReport) -> Vec<Repeatable> {
 }
 
 /// Gives the hosts, in their order, a control with this bandwidth.
-fn add_controls(report: &mut FabricReport, gigabits: &[f64]) {
+pub(super) fn add_controls(report: &mut FabricReport, gigabits: &[f64]) {
     let key = report.control_load(&report.transports[0], &Repeatable::Round(names(["a", "b"])));
     for (host, rate) in report.hosts.iter().zip(gigabits) {
         let runs = [json!({"figures": {"gigabits_per_s": rate}, "quantiles": {}})];
@@ -36,13 +36,13 @@ fn with_slow_sender() -> FabricReport {
 }
 
 #[test]
-fn only_the_load_that_fell_short_is_repeated_until_one_run_recovers() {
+fn only_the_load_that_fell_short_is_repeated_until_it_has_recovered() {
     assert_eq!(open_at_end(&report()), []);
 
     let mut now = changed(&[2], |run| run.gigabits_per_s[1] = 4.0);
     assert_eq!(open_at_end(&now), [Repeatable::Alone(names(["b", "c"]), PairProbe::Stream(1))]);
 
-    now.transports[0].pairs[2].alone.gigabits_per_s[1] = vec![3.0, 7.0];
+    now.transports[0].pairs[2].alone.gigabits_per_s[1] = vec![8.0; 5];
     assert_eq!(open_at_end(&now), []);
     assert!(answer(&report(), &now).starts_with("THE SAME"));
 }
@@ -99,7 +99,7 @@ fn a_link_that_dies_during_the_run_is_worse() {
 #[test]
 fn pairs_that_are_slow_only_together_share_an_uplink() {
     let mut now = changed(&[1, 2], |run| run.gigabits_per_s[0] = 3.0);
-    now.transports[0].pairs[1..].iter_mut().for_each(|pair| pair.alone.gigabits_per_s[0] = vec![8.0]);
+    now.transports[0].pairs[1..].iter_mut().for_each(|pair| pair.alone.gigabits_per_s[0] = vec![8.0; 5]);
     assert_eq!(open_at_end(&now), [["a", "c"], ["b", "c"]].map(|hosts| Repeatable::Round(names(hosts))));
 
     add_controls(&mut now, &[30.0; 3]);
@@ -119,7 +119,7 @@ fn an_uplink_that_is_only_a_little_too_narrow_does_not_pass() {
     let mut now = changed(&[1, 2], |run| run.gigabits_per_s[0] = 5.0);
     for pair in &mut now.transports[0].pairs[1..] {
         pair.runs[0].gigabits_per_s[0] = 6.0;
-        pair.alone.gigabits_per_s[0] = vec![8.0];
+        pair.alone.gigabits_per_s[0] = vec![8.0; 5];
     }
     add_controls(&mut now, &[30.0; 3]);
     assert!(answer(&report(), &now).starts_with("UNDECIDED"));
