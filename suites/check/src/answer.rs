@@ -2,8 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{FindingRole, first_sentence};
-use crate::{CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedFencing, Severity};
+use crate::finding::{FindingRole, first_sentence, join_with_and};
+use crate::log::cause_in_words;
+use crate::{
+    CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedCause, LoggedFencing, Severity,
+};
+
+/// The causes that remain if a device shows its state without an error.
+const BEYOND_THE_PROBE: [CauseKind; 3] =
+    [CauseKind::NotPermitted, CauseKind::DeviceError, CauseKind::PowerUnchanged];
 
 /// The gravest result of a check.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -20,20 +27,40 @@ impl CheckReport {
     /// Returns the answer for the gravest finding that is not accepted.
     #[must_use]
     pub fn answer(&self) -> CheckAnswer {
+        let answer = self.gravest_answer();
+        let advice = self.taken.open_advice(&answer.advice);
+        if advice.is_empty() {
+            let advice = "Read the device's own log, and the lines around the failure. Then fence the node again, at a time when it is safe to reboot.";
+            return CheckAnswer { advice: advice.to_owned(), ..answer };
+        }
+        CheckAnswer { advice, ..answer }
+    }
+
+    fn gravest_answer(&self) -> CheckAnswer {
         let open =
             self.findings.iter().filter(|finding| !finding.accepted && finding.severity != Severity::Note);
-        // What has happened comes before what may happen, and a known cause before an unknown one.
+        // What has happened comes before what may happen, and a known cause before an unknown one. A request for a
+        // mistyped name says nothing about the cluster.
         let gravest = open.min_by_key(|finding| {
             let fencing = self.fencing_of(finding);
             let is_unexplained = fencing.is_none_or(|fencing| fencing.causes.is_empty());
-            (finding.severity, fencing.is_none(), is_unexplained, finding.is_common())
+            let is_mistyped = fencing.is_some_and(|fencing| fencing.has(CauseKind::TargetUnknown));
+            let is_undecided = finding.severity > Severity::Warning;
+            let may_be_mistyped = fencing.is_some_and(is_request_without_device);
+            (
+                is_undecided,
+                is_mistyped,
+                finding.severity,
+                fencing.is_none(),
+                may_be_mistyped,
+                is_unexplained,
+                finding.is_common(),
+            )
         });
 
         let Some(finding) = gravest else { return self.answer_without_findings() };
         match self.fencing_of(finding) {
-            Some(fencing) if fencing.outcome == FencingOutcome::Failed && fencing.causes.is_empty() => {
-                self.with_other_evidence(fencing)
-            }
+            Some(fencing) if fencing.outcome == FencingOutcome::Failed => self.for_failure(fencing),
             Some(fencing) => from_fencing(fencing),
             None if finding.is_common() => {
                 self.last_success().map_or_else(|| from_finding(finding), from_fencing)
@@ -42,10 +69,60 @@ impl CheckReport {
         }
     }
 
+    /// Answers for a failure in the logs, with what the rules and the probe say about its devices.
+    fn for_failure(&self, failure: &LoggedFencing) -> CheckAnswer {
+        let answer = from_fencing(failure);
+        let cause = last_cause(failure);
+        let mistake = match cause {
+            Some(cause) => leading_mistake(cause),
+            None => failure.broken_device(&self.findings, &self.nodes),
+        };
+        if let Some(mistake) = mistake {
+            let logged = cause
+                .filter(|cause| cause.candidates.is_empty())
+                .map(|cause| format!(" The logs fit that: {}", cause.statement));
+            let why = format!("{}{}", mistake.brief(), logged.unwrap_or_default());
+            return CheckAnswer { why, advice: from_finding(mistake).advice, ..answer };
+        }
+
+        match cause {
+            Some(cause) => self.with_working_device(cause, failure, answer),
+            None => self.with_other_evidence(failure, answer),
+        }
+    }
+
+    /// Narrows the cause of a failure down, if the probe has read the state from its device.
+    fn with_working_device(
+        &self,
+        cause: &LoggedCause,
+        failure: &LoggedFencing,
+        answer: CheckAnswer,
+    ) -> CheckAnswer {
+        let is_target = |node: &String| failure.target.as_ref().is_none_or(|target| target == node);
+        let plugs = self.probe.iter().flat_map(|probe| &probe.plugs);
+        let mut plugs =
+            plugs.filter(|plug| cause.devices.contains(&plug.device) && plug.nodes.iter().any(is_target));
+        let Some(plug) = plugs.find(|plug| ["on", "off"].contains(&plug.state.as_str())) else {
+            return answer;
+        };
+
+        let why = format!("{} The probe can read the state from {} now", answer.why, plug.device);
+        let left = cause.candidates.iter().filter(|kind| BEYOND_THE_PROBE.contains(kind));
+        let left = Vec::from_iter(left.filter_map(|kind| cause_in_words(*kind)));
+        if left.is_empty() || left.len() == cause.candidates.len() {
+            return CheckAnswer { why: format!("{why}."), ..answer };
+        }
+        let why = format!("{why}. That leaves {}, unless the fault has passed.", left.join(", or "));
+        let advice = format!(
+            "Check that the account or SNMP community of {} may switch the power, which the probe cannot test. {}",
+            plug.device, answer.advice
+        );
+        CheckAnswer { why, advice: advice.trim_end().to_owned(), ..answer }
+    }
+
     /// Answers for a failure whose own lines show no cause. Nothing ties the rest of the input to it, so that
     /// is shown beside it, and not as its cause.
-    fn with_other_evidence(&self, failure: &LoggedFencing) -> CheckAnswer {
-        let answer = from_fencing(failure);
+    fn with_other_evidence(&self, failure: &LoggedFencing, answer: CheckAnswer) -> CheckAnswer {
         let mut lasting = self.fencings.iter().filter(|other| other.target.is_none() && !other.recovered);
         let logged = lasting.find(|other| !other.causes.is_empty()).map(from_fencing);
         let found = self.findings.iter().find(|finding| may_explain(finding, failure));
@@ -107,15 +184,37 @@ impl CheckReport {
                 "Ask the real devices with `fencelab check --probe`. Then fence each node once, at a time when it is safe to reboot.",
             ),
         };
-        CheckAnswer {
-            what: "No mistake was found.".to_owned(),
-            why: format!(
-                "Each node can be fenced, if the devices {condition}. This result is based on {}.",
-                crate::finding::join_with_and(basis)
-            ),
-            advice: advice.to_owned(),
-        }
+        let knows_services = self.failover.as_ref().is_none_or(|failover| failover.obstacle.is_none());
+        let what = if knows_services {
+            "No mistake was found."
+        } else {
+            "No mistake was found in the fencing, but failover was not checked."
+        };
+        let fencing = format!(
+            "Each node can be fenced, if the devices {condition}. This result is based on {}.",
+            join_with_and(basis)
+        );
+        let why = Vec::from_iter([fencing].into_iter().chain(self.failover_statement())).join(" ");
+        CheckAnswer { what: what.to_owned(), why, advice: advice.to_owned() }
     }
+}
+
+/// Returns whether a person has asked to fence a name for which no device was found.
+fn is_request_without_device(fencing: &LoggedFencing) -> bool {
+    fencing.trigger.as_ref().is_some_and(|trigger| trigger.kind == CauseKind::ManualRequest)
+        && (fencing.has(CauseKind::NoDevice) || fencing.has(CauseKind::NotInHostList))
+}
+
+/// Returns the cause that has ended a fencing: that of its last device. A crash kernel is not expected to answer.
+fn last_cause(fencing: &LoggedFencing) -> Option<&LoggedCause> {
+    fencing.causes.iter().rfind(|cause| cause.kind != CauseKind::NoDump).or(fencing.causes.first())
+}
+
+/// Returns the mistake that explains a cause best. That a node cannot be fenced only repeats the log.
+fn leading_mistake(cause: &LoggedCause) -> Option<&CheckFinding> {
+    let mistakes =
+        cause.findings.iter().filter(|finding| finding.is_mistake() && finding.can_prevent_fencing());
+    mistakes.min_by_key(|finding| (finding.kind == FindingKind::UnfenceableNode, finding.severity))
 }
 
 /// Returns whether a finding can make fencing fail, and is not about another node or device.
@@ -134,47 +233,10 @@ fn may_explain(finding: &CheckFinding, failure: &LoggedFencing) -> bool {
         | Kind::UnusableDevice
         | Kind::ShortTimeout
         | Kind::FailedDevice => failure.target.is_some() && finding.severity != Severity::Note,
-        Kind::MissingOption
-        | Kind::InvalidValue
-        | Kind::InvalidOption
-        | Kind::UnknownOption
-        | Kind::NoLogin
-        | Kind::UnusableAddress
-        | Kind::RehearsalFailed
-        | Kind::NoUnfencing
-        | Kind::ReservationSetting
-        | Kind::BrokenSbd
-        | Kind::OldProtocol => true,
+        Kind::UnknownOption | Kind::OldProtocol => true,
         Kind::LogIncomplete => finding.role == FindingRole::MentionedError,
-        Kind::FencingFailed
-        | Kind::FencingTrouble
-        | Kind::NotEvaluated
-        | Kind::FencingDisabled
-        | Kind::SharedPlug
-        | Kind::SplitFeeds
-        | Kind::LyingOption
-        | Kind::IdleAgent
-        | Kind::UnsafeSbd
-        | Kind::UnboundMount
-        | Kind::RehearsalLied
-        | Kind::PlugOff
-        | Kind::PlugUnknown
-        | Kind::ProbeFailed
-        | Kind::CrossedNames
-        | Kind::SingleFailure
-        | Kind::FenceRace
-        | Kind::FenceLoop
-        | Kind::NoQuorum
-        | Kind::IgnoredOption
-        | Kind::UnsafeOption
-        | Kind::SbdSetting
-        | Kind::UnknownVersion
-        | Kind::UnknownAgent
-        | Kind::LyingAgent
-        | Kind::ReservationOnly
-        | Kind::RecommendedValue
-        | Kind::SbdNotChecked
-        | Kind::SharedPower => false,
+        Kind::SbdSetting | Kind::RehearsalLied => false,
+        _ => finding.can_prevent_fencing(),
     };
     can_fail && is_about_it && !finding.accepted
 }
@@ -202,6 +264,8 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
         }
         None if !cause.advice.is_empty() => cause.advice.clone(),
         None if fencing.outcome.is_success() => "No action is needed if the fencing was intended.".to_owned(),
+        // The run has already followed the advice of this cause.
+        None if !fencing.causes.is_empty() => String::new(),
         None => "Add the logs of all nodes.".to_owned(),
     };
 
@@ -220,7 +284,9 @@ fn from_finding(finding: &CheckFinding) -> CheckAnswer {
     let (harm, _) = harm_and_remedy(finding.kind);
     let why = finding.brief().to_owned();
     if finding.severity == Severity::Unknown && finding.kind.severity() < Severity::Unknown {
-        let advice = "To confirm this or rule it out, pass the whole configuration with its real values.";
+        // A gap in the input is stated after the remedy, which then no longer ends the reason.
+        let general = "To confirm this or rule it out, pass the whole configuration with its real values.";
+        let advice = finding.split_reason().map_or(general, |(_, remedy)| remedy);
         return CheckAnswer { what: format!("Not confirmed: {harm}."), why, advice: advice.to_owned() };
     }
 
@@ -292,6 +358,7 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         }
         Kind::FenceRace => ("Two nodes can fence each other", "Add a delay"),
         Kind::NoQuorum => ("The cluster loses quorum when one node fails", "Add a quorum device"),
+        Kind::NoFailover => ("A service can stay down", "Remove what keeps the service down"),
         Kind::UnboundMount => (
             "A failover can fail to mount a file system",
             "Order the file system after the promotion of its DRBD resource, and colocate it with the promoted role",
@@ -304,17 +371,19 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         | Kind::RecommendedValue => (RISKY, "Correct or remove the setting"),
         Kind::UnsafeOption => ("Resources can run twice", "Correct or remove the setting"),
         Kind::NoUnfencing => ("A node never registers its reservation key", "Let each node unfence itself"),
-        Kind::FailedDevice => {
-            ("A fence device has failed", "Add the log of that node, which has the agent's message")
-        }
+        Kind::FailedDevice => (
+            "A fence device has failed",
+            "Add the log of that node, which has the agent's message. Ask the device with `fencelab check --probe`",
+        ),
         Kind::PlugOff => (UNSAFE, "Correct the plug or the address"),
         Kind::PlugUnknown => {
             ("A device does not know a node", "Put one of the device's plugs into pcmk_host_map")
         }
         Kind::ProbeFailed => ("A fence device does not work", "Correct the options of the device"),
-        Kind::UnknownTargets => {
-            (UNKNOWN, "Set pcmk_host_list or pcmk_host_map, or ask the device with --probe")
-        }
+        Kind::UnknownTargets => (
+            UNKNOWN,
+            "Set pcmk_host_list or pcmk_host_map. Without them, only `fencelab check --probe` can ask the device",
+        ),
         Kind::LogIncomplete => (UNKNOWN, "Add the cluster's logs from all nodes"),
         Kind::UnknownVersion | Kind::UnknownAgent | Kind::NotEvaluated | Kind::SbdNotChecked => {
             (UNKNOWN, "Check that part by hand")

@@ -15,12 +15,16 @@ use crate::log;
 use crate::ownership::Ownership;
 use crate::probe::{Probe, ProbeHost};
 use crate::rehearsal::{RehearsalReport, Rehearser};
-use crate::repair::Planner;
+use crate::repair::{Planner, Preview};
 use crate::rules::{self, RuleContext};
 use crate::sbd::SbdSetup;
+use crate::scheduler::ClusterScheduler;
 use crate::setup::ClusterSetup;
 use crate::simulation::FencingSimulator;
-use crate::{CheckInput, CheckReport, CheckVerdict, NodeReport, RepairPlan, detection, version};
+use crate::taken_steps::TakenSteps;
+use crate::{
+    CheckInput, CheckReport, CheckVerdict, ClusterWiring, NodeReport, RepairPlan, detection, version,
+};
 
 /// The limits on the size of a cluster. The work grows with their product.
 const MEMBERS_MAX: usize = 64;
@@ -52,6 +56,23 @@ pub enum CheckError {
     TooLarge,
 }
 
+/// The programs that a check may ask, besides its own rules.
+#[derive(Clone, Copy, Default)]
+pub struct CheckPeers<'a> {
+    /// Plays the calls of the cluster's agents with emulated devices.
+    pub rehearse: Option<&'a Rehearser<'a>>,
+    /// Asks the real devices.
+    pub probe: Option<&'a dyn ProbeHost>,
+    /// Says what the loss of a node and the plan do to the services.
+    pub scheduler: Option<&'a dyn ClusterScheduler>,
+}
+
+impl<'a> CheckPeers<'a> {
+    fn scheduler(&self) -> Result<&'a dyn ClusterScheduler, String> {
+        self.scheduler.ok_or_else(|| "Pacemaker's scheduler was not asked".to_owned())
+    }
+}
+
 /// Checks a configuration, and explains the logs. `now` is the time for rules about dates.
 ///
 /// # Errors
@@ -61,36 +82,22 @@ pub fn check(
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     now: &ZonedDateTime,
 ) -> Result<CheckReport, CheckError> {
-    check_and_rehearse(input, find_agent, None, now)
+    check_with(input, find_agent, CheckPeers::default(), now)
 }
 
-/// Does the same as [`check`], and lets `rehearse` play the calls of the cluster's agents.
+/// Does the same as [`check`], and asks other programs too.
 ///
 /// # Errors
 /// As for [`check`].
-pub fn check_and_rehearse(
-    input: CheckInput,
-    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    rehearse: Option<&Rehearser<'_>>,
-    now: &ZonedDateTime,
-) -> Result<CheckReport, CheckError> {
-    check_and_probe(input, find_agent, rehearse, None, now)
-}
-
-/// Does the same as [`check_and_rehearse`], and lets `probe` ask the real devices.
-///
-/// # Errors
-/// As for [`check`].
-pub fn check_and_probe(
+pub fn check_with(
     mut input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    rehearse: Option<&Rehearser<'_>>,
-    probe: Option<&dyn ProbeHost>,
+    peers: CheckPeers<'_>,
     now: &ZonedDateTime,
 ) -> Result<CheckReport, CheckError> {
     let logs = std::mem::take(&mut input.logs);
     let has_only_logs = input.cib.is_none() && !logs.is_empty();
-    if has_only_logs && probe.is_some() {
+    if has_only_logs && peers.probe.is_some() {
         return Err(CheckError::NothingToProbe);
     }
     let known =
@@ -100,8 +107,10 @@ pub fn check_and_probe(
         CheckReport { findings: input.gaps.findings(), ..CheckReport::without_configuration(input.remarks) }
     } else {
         let check = ConfigurationCheck::new(&input, find_agent, now)?;
-        let mut report = check.examine(check.cib.clone(), rehearse, probe, &mut |_, _| {})?;
-        check.add_plan(&mut report);
+        let (wiring, mut report) = check.examine_with_wiring(peers)?;
+        check.add_plan(&mut report, &check.preview(peers, &wiring));
+        let losses = peers.scheduler().and_then(|scheduler| scheduler.predict_losses(&wiring, &report));
+        report.add_failover(losses, input.gaps.doubt_about_services());
         report
     };
     report.add_logs(explanation);
@@ -111,7 +120,7 @@ pub fn check_and_probe(
 /// The check of a configuration, which can be repeated on changed copies of its CIB.
 pub(crate) struct ConfigurationCheck<'a> {
     input: &'a CheckInput,
-    pub(crate) cib: &'a Element,
+    cib: &'a Element,
     find_agent: &'a dyn Fn(&str) -> Option<DescribedAgent>,
     /// The answers of `find_agent`, which runs a program.
     agents: RefCell<BTreeMap<String, Option<DescribedAgent>>>,
@@ -132,9 +141,26 @@ impl<'a> ConfigurationCheck<'a> {
         self.agents.borrow_mut().entry(name.to_owned()).or_insert_with(|| (self.find_agent)(name)).clone()
     }
 
+    /// Returns the wiring of the cluster, and its report without a plan.
+    pub(crate) fn examine_with_wiring(
+        &self,
+        peers: CheckPeers<'_>,
+    ) -> Result<(ClusterWiring, CheckReport), CheckError> {
+        let mut wiring = ClusterWiring::from_input(self.input);
+        let mut inspect = |context: &RuleContext<'_>, sbd: &SbdSetup| wiring.add(context, sbd);
+        let report = self.examine(self.cib.clone(), peers.rehearse, peers.probe, &mut inspect)?;
+        Ok((wiring, report))
+    }
+
+    /// Returns the preview for plans. The scheduler cannot speak for services that the input leaves out.
+    pub(crate) fn preview<'p>(&self, peers: CheckPeers<'p>, wiring: &'p ClusterWiring) -> Preview<'p> {
+        Preview::new(self.input.gaps.doubt_about_services().map_or_else(|| peers.scheduler(), Err), wiring)
+    }
+
     /// Merges the fixes of a report's findings into its plan.
-    pub(crate) fn add_plan(&self, report: &mut CheckReport) {
+    pub(crate) fn add_plan(&self, report: &mut CheckReport, preview: &Preview<'_>) {
         let planner = Planner {
+            preview,
             cib: self.cib,
             find_agent: &|name| self.agent(name),
             recheck: &|cib| self.examine(cib, None, None, &mut |_, _| {}).ok(),
@@ -144,7 +170,7 @@ impl<'a> ConfigurationCheck<'a> {
     }
 
     /// Returns the report for a CIB, without a plan. `inspect` is shown what the rules see.
-    pub(crate) fn examine(
+    fn examine(
         &self,
         mut root: Element,
         rehearse: Option<&Rehearser<'_>>,
@@ -187,6 +213,7 @@ impl<'a> ConfigurationCheck<'a> {
             corosync: file.as_ref(),
             quorum: quorum.as_ref(),
             quorum_error,
+            has_own_agents: self.input.is_of_this_node,
             keeps_quorum: quorum.iter().flat_map(|it| rules::after_each_loss(it, &root, &setup)).collect(),
             names: rules::NodeNames::new(plans.iter().map(|plan| plan.name)),
         };
@@ -228,6 +255,8 @@ impl<'a> ConfigurationCheck<'a> {
             probe,
             findings,
             plan: RepairPlan::default(),
+            failover: None,
+            taken: TakenSteps::default(),
             fencings: Vec::new(),
             remarks,
         })

@@ -99,7 +99,7 @@ kinds! {
     MissingOption "missing-option" Error
         "An option that the agent requires is not set.",
     InvalidValue "invalid-value" Error
-        "The agent rejects an option's value, or the value is still a placeholder such as `PLUG`.",
+        "The agent rejects an option's value, or the value is still a placeholder such as `<PLUG1 for=n3>`.",
     LyingOption "lying-option" Error
         "A setting makes the agent report a false success. If the setting is the agent's default, this is a note.",
     IdleAgent "idle-agent" Error
@@ -136,6 +136,8 @@ kinds! {
         "Two nodes can fence each other in turn, after each reboot.",
     NoQuorum "no-quorum" Warning
         "The loss of one node leaves the other nodes without quorum.",
+    NoFailover "no-failover" Warning
+        "A service stays down when a node is lost, or does not start at all. It is a note if your own permanent constraints bind the service.",
     ShortTimeout "short-timeout" Warning
         "Pacemaker gives up before the agent can finish.",
     UnknownOption "unknown-option" Warning

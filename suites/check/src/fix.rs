@@ -2,6 +2,7 @@
 
 use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
+use regex::{Regex, regex};
 use serde::{Deserialize, Serialize};
 
 use crate::level_nodes::LevelNodes;
@@ -13,6 +14,18 @@ const PLACEHOLDERS: [&str; 9] = ["ADDRESS", "DISK", "ID", "KEY", NODE, "PLUG", "
 
 pub(crate) fn is_placeholder(word: &str) -> bool {
     PLACEHOLDERS.contains(&word)
+}
+
+/// Returns a placeholder as it is printed. It stays without quotes, so a shell takes it for a redirection and runs
+/// nothing. If it gets past the shell, pcs and crmsh refuse the second word as an unknown option or a word too many.
+pub(crate) fn placeholder_label(word: &str, number: usize, owner: &str) -> String {
+    let is_plain = regex!(r"^[A-Za-z0-9_.-]+$").is_match(owner);
+    format!("<{word}{number} for={}>", if is_plain { owner } else { "yours" })
+}
+
+/// Matches a printed placeholder. The reader of commands joins its words with underscores.
+pub(crate) fn label_pattern() -> &'static Regex {
+    regex!(r"<[A-Z]+[0-9]+[ _]for[=_][A-Za-z0-9_.-]+>")
 }
 
 /// One change to the configuration. Words in capitals are placeholders for what only the administrator knows.
@@ -232,13 +245,33 @@ impl ConfigChange {
 }
 
 fn line(command: &str, words: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", shell_quote(word.as_ref())))
+    words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", quote(word.as_ref())))
+}
+
+/// Quotes a word for a shell, apart from its placeholders.
+fn quote(word: &str) -> String {
+    if !label_pattern().is_match(word) {
+        return shell_quote(word).to_string();
+    }
+
+    let labels = label_pattern().find_iter(word).map(|label| label.as_str()).chain([""]);
+    label_pattern().split(word).zip(labels).map(|(text, label)| quote_part(text) + label).collect()
+}
+
+fn quote_part(text: &str) -> String {
+    if text.chars().all(|c| is_plain(c) || c == ';') {
+        text.replace(';', "\\;")
+    } else {
+        shell_quote(text).to_string()
+    }
 }
 
 /// Returns a command for crmsh, or `None` if a word has special characters. crmsh parses its arguments again
 /// and passes them to a shell, so quotes do not protect them.
 fn crm_line(command: &str, words: &[&str]) -> Option<String> {
-    words.iter().all(|word| word.chars().all(|c| is_plain(c) || c == ';')).then(|| line(command, words))
+    let is_safe =
+        |word: &&str| label_pattern().replace_all(word, "").chars().all(|c| is_plain(c) || c == ';');
+    words.iter().all(is_safe).then(|| line(command, words))
 }
 
 fn is_plain(c: char) -> bool {
@@ -293,6 +326,19 @@ mod tests {
             let output = fencelab_host::command::shell(&line("printf '[%s]'", [word])).output().unwrap();
             assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("[{word}]"));
         }
+    }
+
+    #[test]
+    fn a_shell_runs_a_command_only_after_its_placeholders_are_replaced() {
+        let [first, second] =
+            [(1, "n1"), (2, "$(n2)")].map(|(number, node)| placeholder_label("PLUG", number, node));
+        let command = line("printf '[%s]'", [format!("map=n1:{first};it's:{second}"), "last".to_owned()]);
+        let run = |command: &str| fencelab_host::command::shell(command).output().unwrap();
+
+        let (unfilled, filled) = (run(&command), run(&command.replace(&first, "1").replace(&second, "2")));
+
+        assert!(!unfilled.status.success() && unfilled.stdout.is_empty(), "{command}");
+        assert_eq!(String::from_utf8(filled.stdout).unwrap(), "[map=n1:1;it's:2][last]");
     }
 
     #[test]

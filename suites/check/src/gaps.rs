@@ -80,6 +80,16 @@ impl InputGaps {
         !self.missing.contains(&ConfigPart::Nodes) && !self.has_stand_in
     }
 
+    /// Returns why the input may not show all that decides where services run, as the words after "because".
+    pub(crate) fn doubt_about_services(&self) -> Option<String> {
+        let is_harmless = |part: &ConfigPart| matches!(part, ConfigPart::Levels | ConfigPart::NodeAttributes);
+        if self.has_stand_in || !self.missing.iter().all(is_harmless) {
+            return Some("the input is only part of a configuration".to_owned());
+        }
+        (!self.unapplied.is_empty())
+            .then(|| format!("fencelab could not apply {}", examples(&self.unapplied)))
+    }
+
     /// Lowers each finding that the rest of the configuration could disprove to "unknown", and adds findings for
     /// the gaps, so that the result is never a pass.
     pub(crate) fn apply(
@@ -144,7 +154,7 @@ impl InputGaps {
                 "No fence device is running: the status shows {} as stopped. Pacemaker stops a device that is disabled, is allowed on no node, or has failed to start.",
                 join_with_and(&self.stopped_devices)
             );
-            let remedy = "Run `fencelab check --probe` on a node, or add the output of `pcs config` and `pcs status --full`.";
+            let remedy = "Run `fencelab check --probe` on a node. The output of `pcs config` and `pcs status --full` may also show the reason.";
             findings.push(
                 CheckFinding::new(FindingKind::FailedDevice, reason)
                     .devices(&self.stopped_devices)
@@ -298,6 +308,7 @@ fn needed_parts(cib: &FencingCib, finding: &CheckFinding) -> &'static [ConfigPar
         | FindingKind::UnusableAddress
         | FindingKind::CrossedNames
         | FindingKind::FencingTrouble
+        | FindingKind::NoFailover
         | FindingKind::ShortTimeout
         | FindingKind::UnknownOption
         | FindingKind::InvalidOption

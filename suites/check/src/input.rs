@@ -98,6 +98,8 @@ pub struct CheckInput {
     pub cib: Option<Element>,
     /// Whether the CIB was made from a part of the configuration, so that what it lacks may still exist.
     pub is_fragment: bool,
+    /// Whether it was read from the cluster node on which the check runs, so that the installed agents are the cluster's.
+    pub is_of_this_node: bool,
     /// What the input does not show, and the lines that were not understood.
     pub gaps: InputGaps,
     /// The tool whose commands or output the input has.
@@ -143,6 +145,7 @@ impl CheckInput {
 pub struct InputReader {
     draft: InputDraft,
     has_content: bool,
+    is_of_this_node: bool,
     corosync: Option<String>,
 }
 
@@ -198,6 +201,7 @@ impl InputReader {
     /// This machine has no CIB, or it cannot be read.
     pub fn add_local_node(&mut self) -> Result<(), InputError> {
         local::read(&mut self.draft, Path::new("/"), &local::run)?;
+        self.is_of_this_node = true;
         self.has_content = true;
         Ok(())
     }
@@ -218,6 +222,6 @@ impl InputReader {
         if let Some(text) = self.corosync {
             self.draft.corosync.set_file(text, None);
         }
-        Ok(self.draft.finish())
+        Ok(CheckInput { is_of_this_node: self.is_of_this_node, ..self.draft.finish() })
     }
 }

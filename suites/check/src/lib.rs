@@ -8,6 +8,7 @@ mod agents;
 mod answer;
 mod check;
 mod detection;
+mod failover;
 mod finding;
 mod fix;
 mod gaps;
@@ -26,8 +27,10 @@ mod repair_plan;
 mod report;
 mod rules;
 mod sbd;
+mod scheduler;
 mod setup;
 mod simulation;
+mod taken_steps;
 mod text;
 mod unsafe_bugs;
 mod version;
@@ -36,7 +39,8 @@ mod wiring;
 pub use acceptance::{Acceptance, AcceptanceError};
 pub use agents::{DescribedAgent, MetadataOrigin, known_agent, printed_or_known};
 pub use answer::CheckAnswer;
-pub use check::{CheckError, check, check_and_probe, check_and_rehearse};
+pub use check::{CheckError, CheckPeers, check, check_with};
+pub use failover::FailoverReport;
 pub use fencelab_cib::load::{AGENT_FOLDER, agent_program};
 pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::{ClusterTool, FixCommands};
@@ -52,11 +56,13 @@ pub use probe::{
     HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
-pub use repair_plan::RepairPlan;
+pub use repair_plan::{PlanEffect, RepairPlan};
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
     ProbeReport, ProbedPlug, RouteDevice,
 };
+pub use rules::is_present;
+pub use scheduler::{ClusterScheduler, Disturbance, LossForecast, OutageIntent, ServiceOutage};
 pub use text::Brevity;
 pub use version::ReportedVersion;
 pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredRace, WiredRacer, WiredSbd, read_wiring};

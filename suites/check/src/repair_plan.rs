@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::finding::join_with_and;
-use crate::{ClusterTool, FixCommands};
+use crate::{ClusterTool, Disturbance, FixCommands};
+
+const NAMED_PLACEHOLDERS_MAX: usize = 3;
 
 /// What to do about all findings of a check.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -17,6 +19,42 @@ pub struct RepairPlan {
     pub placeholders: Vec<String>,
     /// What the administrator must decide or supply for the findings that no command fixes.
     pub decisions: Vec<String>,
+    /// What the commands do to the running cluster.
+    #[serde(default, skip_serializing_if = "PlanEffect::is_unstated")]
+    pub effect: PlanEffect,
+}
+
+/// What Pacemaker's scheduler does as soon as the commands of a plan are run.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "state")]
+pub enum PlanEffect {
+    /// There are no commands, or the report is older than this question.
+    #[default]
+    Unstated,
+    /// The scheduler could not be asked.
+    Unknown {
+        /// The words after "because".
+        reason: String,
+    },
+    /// The scheduler has answered.
+    Predicted {
+        /// Its stops, restarts, moves and fencings.
+        disturbances: Vec<Disturbance>,
+        /// Whether it knew the state of the cluster. Otherwise it has assumed that all is well.
+        has_status: bool,
+    },
+}
+
+impl PlanEffect {
+    fn is_unstated(&self) -> bool {
+        *self == Self::Unstated
+    }
+
+    /// Returns whether the scheduler has said that the commands disturb nothing.
+    #[must_use]
+    pub fn is_quiet(&self) -> bool {
+        matches!(self, Self::Predicted { disturbances, .. } if disturbances.is_empty())
+    }
 }
 
 impl RepairPlan {
@@ -35,18 +73,44 @@ impl RepairPlan {
         })
     }
 
+    /// Returns the sentences that say what the commands do to the running cluster.
+    #[must_use]
+    pub fn effect_in_words(&self) -> Option<String> {
+        let (disturbances, has_status) = match &self.effect {
+            PlanEffect::Unstated => return None,
+            PlanEffect::Unknown { reason } => {
+                return Some(format!(
+                    "The check cannot say whether the commands interrupt a service, because {reason}."
+                ));
+            }
+            PlanEffect::Predicted { disturbances, has_status } => (disturbances, *has_status),
+        };
+
+        let condition = if has_status { "" } else { ", if the cluster is healthy" };
+        if disturbances.is_empty() {
+            return Some(format!("The commands interrupt no service and fence no node{condition}."));
+        }
+        let actions = join_with_and(disturbances);
+        let places = if has_status { "" } else { " The input has no status, so the nodes may differ." };
+        Some(format!("CAUTION: As soon as you run the commands, Pacemaker will {actions}.{places}"))
+    }
+
     /// Returns the sentence that asks for the values of the placeholders, if there are any.
     #[must_use]
     pub fn request(&self) -> Option<String> {
-        let words = join_with_and(&self.placeholders);
-        (!words.is_empty())
-            .then(|| format!("Replace {words} with your own values, and check again afterwards."))
+        let words = match self.placeholders.len() {
+            0 => return None,
+            1..=NAMED_PLACEHOLDERS_MAX => join_with_and(&self.placeholders),
+            count => format!("the {count} placeholders"),
+        };
+        Some(format!("Replace {words} with your own values, and check again before you run the commands."))
     }
 
     /// Returns the whole plan for one tool, with a line for each sentence and each command.
     #[must_use]
     pub fn lines(&self, tool: ClusterTool) -> Vec<String> {
         let commands = self.commands.for_tool(tool).iter().cloned();
-        self.decisions.iter().cloned().chain(self.request()).chain(commands).collect()
+        let warning = self.effect_in_words().filter(|_| !self.effect.is_quiet());
+        self.decisions.iter().cloned().chain(warning).chain(self.request()).chain(commands).collect()
     }
 }

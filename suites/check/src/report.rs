@@ -4,7 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::join_with_and;
 use crate::log::LogExplanation;
-use crate::{CheckFinding, LoggedFencing, RepairPlan, ReportedVersion, Severity};
+use crate::taken_steps::TakenSteps;
+use crate::{
+    CheckFinding, FailoverReport, FindingKind, LoggedFencing, RepairPlan, ReportedVersion, Severity,
+};
 
 /// The result of a check. `{}` displays it as text.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -22,6 +25,9 @@ pub struct CheckReport {
     /// What to do about the findings.
     #[serde(default)]
     pub plan: RepairPlan,
+    /// How far the scheduler has said whether the services fail over, if a configuration was checked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failover: Option<FailoverReport>,
     /// The fencings in the logs, the oldest first, and then the failures of devices.
     pub fencings: Vec<LoggedFencing>,
     /// The devices, each with the result of its rehearsal. It is empty without a rehearsal.
@@ -32,6 +38,8 @@ pub struct CheckReport {
     pub probe: Option<ProbeReport>,
     /// Notes on which files were read, and on what was assumed.
     pub remarks: Vec<String>,
+    #[serde(skip)]
+    pub(crate) taken: TakenSteps,
 }
 
 /// The conclusion of a check.
@@ -143,6 +151,8 @@ impl CheckReport {
             nodes: Vec::new(),
             findings: Vec::new(),
             plan: RepairPlan::default(),
+            failover: None,
+            taken: TakenSteps::default(),
             fencings: Vec::new(),
             probe: None,
             rehearsals: Vec::new(),
@@ -158,12 +168,18 @@ impl CheckReport {
         self.findings.extend(logs.findings);
         self.findings.sort_by_key(|finding| finding.severity);
         self.verdict = CheckVerdict::from_findings(&self.findings);
+        self.taken = TakenSteps {
+            has_probed: self.probe.is_some(),
+            has_all_logs: logs.is_from_all_nodes,
+            logged_nodes: logs.logged_nodes,
+        };
+        self.drop_followed_advice();
         self.link_causes();
     }
 
     /// Links the causes in the logs to the findings that fit them.
     pub(crate) fn link_causes(&mut self) {
-        self.fencings.iter_mut().for_each(|fencing| fencing.link(&self.findings));
+        self.fencings.iter_mut().for_each(|fencing| fencing.link(&self.findings, &self.nodes));
     }
 
     /// Returns the decisions of the plan, unless the answer has already said all that there is to do.
@@ -179,6 +195,12 @@ impl CheckReport {
     pub fn shown_notes(&self) -> impl Iterator<Item = &CheckFinding> {
         let notes = self.findings.iter().filter(|finding| finding.severity == Severity::Note);
         notes.filter(|note| self.verdict != CheckVerdict::Passed || !note.is_common())
+    }
+
+    /// Returns the shown notes without those that most clusters have.
+    pub(crate) fn particular_notes(&self) -> impl Iterator<Item = &CheckFinding> {
+        use FindingKind::{LyingAgent, RecommendedValue, SingleFailure};
+        self.shown_notes().filter(|note| !matches!(note.kind, LyingAgent | RecommendedValue | SingleFailure))
     }
 
     /// Returns the counts of the findings in words, such as `1 error, 2 warnings`.

@@ -32,5 +32,5 @@ pub(crate) use names::map_entry;
 pub(crate) use quorum::after_each_loss;
 pub(crate) use race::wired_race;
 pub use race::{WiredRace, WiredRacer};
-pub(crate) use status::is_present;
+pub use status::is_present;
 pub(crate) use subject::{RuleContext, findings};

@@ -23,6 +23,8 @@ const NAMES_MAX: usize = 6;
 pub enum Brevity {
     /// Nothing is left out.
     Whole,
+    /// The notes that most clusters have are left out.
+    WithoutUsualNotes,
     /// Equal nodes share a line, without their routes. The rehearsal and the quoted lines of logs are left out.
     WithoutEvidence,
     /// Each kind of finding is shown once. The notes have one sentence, and the remarks are left out.
@@ -41,8 +43,9 @@ pub enum Brevity {
 
 impl Brevity {
     /// All steps, from the longest text to the shortest.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Whole,
+        Self::WithoutUsualNotes,
         Self::WithoutEvidence,
         Self::EachKindOnce,
         Self::WithoutTimelines,
@@ -68,8 +71,10 @@ impl CheckReport {
         lines.extend(text.fencings());
         lines.extend(text.findings(self.findings.iter().filter(|it| it.severity == Severity::Unknown)));
         lines.extend([text.nodes(), text.rehearsals(), text.probe()].concat());
-        if brevity < Brevity::OneTool {
+        if brevity == Brevity::Whole {
             lines.extend(text.findings(self.shown_notes()));
+        } else if brevity < Brevity::OneTool {
+            lines.extend(text.findings(self.particular_notes()));
         }
         if brevity < Brevity::EachKindOnce && !self.remarks.is_empty() {
             lines.push(TextLine::default());
@@ -152,7 +157,7 @@ impl<'a> ReportText<'a> {
             lines.push(TextLine::default());
             lines.extend(finding.map(|finding| TextLine::prose("", heading(finding, 0))));
             if has_timelines {
-                lines.extend(log::fencing_lines(fencing, self.brevity == Brevity::Whole));
+                lines.extend(log::fencing_lines(fencing, self.brevity < Brevity::WithoutEvidence));
             } else {
                 lines.extend(log::fencing_summary(fencing));
             }
@@ -170,7 +175,7 @@ impl<'a> ReportText<'a> {
         let verb = if is_disabled { "will be fenced once fencing is enabled" } else { "is fenced" };
         let mut lines =
             TextLine::heading(format!("How each node {verb}, if the devices work as they are configured:"));
-        if self.brevity == Brevity::Whole {
+        if self.brevity < Brevity::WithoutEvidence {
             lines.extend(nodes.iter().flat_map(node_lines));
             return lines;
         }
@@ -190,7 +195,7 @@ impl<'a> ReportText<'a> {
     }
 
     fn rehearsals(&self) -> Vec<TextLine> {
-        if self.report.rehearsals.is_empty() || self.brevity > Brevity::Whole {
+        if self.report.rehearsals.is_empty() || self.brevity >= Brevity::WithoutEvidence {
             return Vec::new();
         }
 
@@ -229,7 +234,13 @@ impl<'a> ReportText<'a> {
             lines.push(TextLine::prose("  ", text));
             return lines;
         }
-        lines.extend([claim].into_iter().chain(plan.request()).map(|text| TextLine::prose("  ", text)));
+        lines.extend(
+            [claim]
+                .into_iter()
+                .chain(plan.effect_in_words())
+                .chain(plan.request())
+                .map(|text| TextLine::prose("  ", text)),
+        );
         lines.extend(self.commands(&plan.commands));
         lines
     }

@@ -13,14 +13,14 @@ use regex::regex;
 
 pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
-use crate::check::{CheckError, ConfigurationCheck};
+use crate::check::{CheckError, CheckPeers, ConfigurationCheck};
 use crate::input::has_unread;
 use crate::plugins::GluePlugin;
 use crate::rules::{RuleContext, wired_race};
 pub use crate::rules::{WiredRace, WiredRacer};
 use crate::sbd::{SbdAgent, SbdSetup, WATCHDOG_AGENT};
 use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence, plugin_hosts};
-use crate::{CheckInput, CheckReport, ClusterTool, FindingKind, Rehearser};
+use crate::{CheckInput, CheckReport, ClusterTool, FindingKind};
 
 /// The nodes and devices of a cluster. It holds secrets, so it cannot be printed.
 #[derive(Default)]
@@ -140,31 +140,24 @@ impl<'a> OutletClaim<'a> {
 pub fn read_wiring(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    rehearse: Option<&Rehearser<'_>>,
+    peers: CheckPeers<'_>,
     now: &ZonedDateTime,
 ) -> Result<(ClusterWiring, CheckReport), CheckError> {
-    let mut wiring = ClusterWiring {
-        corosync: input.corosync.clone(),
-        unapplied_lines: (!input.gaps.unapplied.is_empty())
-            .then(|| crate::gaps::examples(&input.gaps.unapplied)),
-        lacks_node_attributes: input.gaps.lacks_node_attributes,
-        utilization_without_capacities: input.gaps.utilization_without_capacities.clone(),
-        tool: input.likely_tool(),
-        ..ClusterWiring::default()
-    };
     let check = ConfigurationCheck::new(&input, find_agent, now)?;
-    let mut report =
-        check.examine(check.cib.clone(), rehearse, None, &mut |context, sbd| wiring.add(context, sbd))?;
+    let (mut wiring, mut report) = check.examine_with_wiring(peers)?;
 
-    if let Some(race) = &mut wiring.race {
+    let preview = check.preview(peers, &wiring);
+    let mut race = wiring.race.clone();
+    if let Some(race) = &mut race {
         let mut with_race = report.clone();
         if with_race.findings.iter().all(|finding| finding.kind != FindingKind::FenceRace) {
             with_race.findings.push(race.finding.clone());
         }
-        check.add_plan(&mut with_race);
+        check.add_plan(&mut with_race, &preview);
         race.plan = with_race.plan;
     }
-    check.add_plan(&mut report);
+    check.add_plan(&mut report, &preview);
+    wiring.race = race;
     Ok((wiring, report))
 }
 
@@ -192,7 +185,25 @@ fn guess_tool(cib: &Element) -> ClusterTool {
 }
 
 impl ClusterWiring {
-    fn add(&mut self, context: &RuleContext<'_>, sbd: &SbdSetup) {
+    /// Returns whether the input shows which nodes are online.
+    #[must_use]
+    pub fn has_status(&self) -> bool {
+        self.cib.all("node_state").iter().any(|state| state.attribute("in_ccm").is_some())
+    }
+
+    pub(crate) fn from_input(input: &CheckInput) -> Self {
+        Self {
+            corosync: input.corosync.clone(),
+            unapplied_lines: (!input.gaps.unapplied.is_empty())
+                .then(|| crate::gaps::examples(&input.gaps.unapplied)),
+            lacks_node_attributes: input.gaps.lacks_node_attributes,
+            utilization_without_capacities: input.gaps.utilization_without_capacities.clone(),
+            tool: input.likely_tool(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn add(&mut self, context: &RuleContext<'_>, sbd: &SbdSetup) {
         let setup = context.setup;
         self.cib = context.root.clone();
         // Pacemaker would refuse a rule that was not understood. `unapplied_lines` names it.

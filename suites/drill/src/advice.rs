@@ -63,6 +63,7 @@ fn effects_of(kind: Kind) -> &'static [ProblemKind] {
         | Kind::OldProtocol
         | Kind::ReservationOnly
         | Kind::RecommendedValue
+        | Kind::NoFailover
         | Kind::SbdNotChecked
         | Kind::SharedPower => &[],
     }

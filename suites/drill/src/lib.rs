@@ -32,6 +32,6 @@ pub use judge::{Problem, ProblemKind, RunOutcome};
 pub use report::{DrillAnswer, DrillReport, DrillVerdict, RunReport, ScenarioReport, ScenarioVerdict};
 pub use runner::{DrillProgress, DrillRequest, run_drill};
 pub use scenario::{EventKind, Scenario, ScenarioChoice};
-pub use setup::{Cable, Drill, DrillSetup, ModelChoice, SetupOptions};
+pub use setup::{Cable, Drill, DrillSetup, InstalledScheduler, ModelChoice, SetupOptions};
 pub use table::{CellEvidence, LossCell, ServiceFate, ServiceRow, ServiceState};
 pub use timeline::{NodeChange, TimelineEntry};

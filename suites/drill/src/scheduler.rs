@@ -1,19 +1,23 @@
 //! Asks Pacemaker's scheduler what the loss of each node does to each service, and why a service stays down.
 //!
-//! It gets the user's own CIB with its status, so it also answers for what cannot be booted. It runs on a machine of
-//! the harness, which has the same version of Pacemaker as the nodes.
+//! It gets the user's own CIB with its status, so it also answers for what cannot be booted. It also answers the
+//! questions of `fencelab check`.
 
 mod document;
 mod failures;
 mod obstacle;
+mod outages;
 mod placement;
 mod simulator;
 mod stranding;
+mod transition;
+mod workplace;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use fencelab_base::shell::shell_quote;
+use fencelab_check::{ClusterTool, Disturbance, ServiceOutage};
 use fencelab_cib::Element;
 use fencelab_suites::StopHandle;
 
@@ -22,7 +26,9 @@ use self::obstacle::Obstacle;
 use self::placement::Placement;
 use self::simulator::{SettledCluster, Simulator};
 pub(crate) use self::stranding::Stranding;
+use self::workplace::Workplace;
 use crate::DrillError;
+use crate::harness::Cluster;
 use crate::service::Service;
 use crate::table::{CellEvidence, LossCell, ServiceFate, ServiceRow, ServiceState};
 
@@ -97,26 +103,74 @@ pub(crate) fn ask(
     on_table: &dyn Fn(&[ServiceRow]),
 ) -> Result<Forecast, DrillError> {
     let blueprint = simulator::blueprint(question.system);
-    let services = Vec::from_iter(question.services.iter().filter(|it| question.cib.has_resource(&it.id)));
-    let mut given = question.cib.while_all_is_well(&question.members, &services);
-    let mut simulator = Simulator::start(&blueprint, services, logs, stop)?;
-
-    let healthy = match simulator.settle(given.clone(), None) {
-        // An old schema refuses some of what the drill has upgraded.
-        Err(DrillError::Unsupported(_)) if given.get("validate-with") != "none" => {
-            given.set("validate-with", "none");
-            simulator.settle(given.clone(), None)?
-        }
-        result => result?,
-    };
-    let mut scheduler = Scheduler { simulator, given, healthy, quorum_holders: &question.quorum_holders };
+    let machine = Workplace::Machine(Box::new(Cluster::boot(&blueprint, logs, stop)?));
+    let mut scheduler = Scheduler::start(question, machine, question.while_all_is_well())?;
     let mut forecast = scheduler.predict(&question.members)?;
     on_table(&forecast.rows);
     scheduler.add_causes(&mut forecast, &question.members)?;
     Ok(forecast)
 }
 
+/// Asks the scheduler of this machine which services stay down.
+pub(crate) fn find_outages(
+    question: &SchedulerQuestion<'_>,
+    tool: ClusterTool,
+    stop: &StopHandle,
+) -> Result<Vec<ServiceOutage>, DrillError> {
+    let mut scheduler = Scheduler::start(question, Workplace::here(stop)?, question.while_all_is_well())?;
+    let mut forecast = scheduler.predict(&question.members)?;
+    scheduler.outages(&mut forecast, &question.members, tool)
+}
+
+/// Returns the CIB in which the scheduler of this machine has nothing left to do. It starts from the status if
+/// `has_quorum` says whether that has quorum, and otherwise from a healthy cluster.
+pub(crate) fn settle(
+    question: &SchedulerQuestion<'_>,
+    has_quorum: Option<bool>,
+    stop: &StopHandle,
+) -> Result<Element, DrillError> {
+    let workplace = Workplace::here(stop)?;
+    let start = match has_quorum {
+        Some(has_quorum) => question.cib.as_it_is(&question.members, &question.known_services(), has_quorum),
+        None if question.services.is_empty() => return Ok(question.while_all_is_well()),
+        None => question.while_all_is_well(),
+    };
+    Ok(Scheduler::start(question, workplace, start)?.healthy.cib)
+}
+
+/// Returns the actions of the next transition that interrupt a service or fence a node.
+pub(crate) fn next_disturbances(cib: &Element, stop: &StopHandle) -> Result<Vec<Disturbance>, DrillError> {
+    transition::next_disturbances(&mut Workplace::here(stop)?, cib)
+}
+
+impl<'a> SchedulerQuestion<'a> {
+    fn known_services(&self) -> Vec<&'a Service> {
+        self.services.iter().filter(|service| self.cib.has_resource(&service.id)).collect()
+    }
+
+    fn while_all_is_well(&self) -> Element {
+        self.cib.while_all_is_well(&self.members, &self.known_services())
+    }
+}
+
 impl<'a> Scheduler<'a> {
+    fn start(
+        question: &'a SchedulerQuestion<'a>,
+        workplace: Workplace<'a>,
+        mut given: Element,
+    ) -> Result<Self, DrillError> {
+        let mut simulator = Simulator { workplace, services: question.known_services() };
+        let healthy = match simulator.settle(given.clone(), None) {
+            // An old schema refuses some of what the drill has upgraded.
+            Err(DrillError::Unsupported(_)) if given.get("validate-with") != "none" => {
+                given.set("validate-with", "none");
+                simulator.settle(given.clone(), None)?
+            }
+            result => result?,
+        };
+        Ok(Self { simulator, given, healthy, quorum_holders: &question.quorum_holders })
+    }
+
     fn predict(&mut self, members: &[&str]) -> Result<Forecast, DrillError> {
         let (services, before) = (self.simulator.services.clone(), &self.healthy.placement);
         let elsewhere =
@@ -143,6 +197,18 @@ impl<'a> Scheduler<'a> {
     }
 
     fn add_causes(&mut self, forecast: &mut Forecast, members: &[&str]) -> Result<(), DrillError> {
+        let idle = self.never_started(forecast)?;
+        forecast.never_started = self.explain(None, &idle)?;
+
+        for node in members {
+            let stranding = self.explain(Some(node), &self.down_after_loss(forecast, node))?;
+            forecast.stranded.extend(stranding.map(|stranding| ((*node).to_owned(), stranding)));
+        }
+        Ok(())
+    }
+
+    /// Returns the services that run nowhere. Those that only wait for a disabled one are noted in the forecast instead.
+    fn never_started(&mut self, forecast: &mut Forecast) -> Result<Vec<&'a Service>, DrillError> {
         let mut idle = self.services_where(forecast, |row| row.nodes.is_empty());
         let mut disabling = Obstacle::candidates(&self.given, &self.simulator.services, None);
         disabling.retain(Obstacle::is_target_role);
@@ -151,15 +217,12 @@ impl<'a> Scheduler<'a> {
             let waiting = idle.extract_if(.., |service| enabled.is_available(service));
             forecast.waiting = waiting.map(|service| service.id.clone()).collect();
         }
-        forecast.never_started = self.explain(None, &idle)?;
+        Ok(idle)
+    }
 
-        for node in members {
-            let stays_down = |cell: &LossCell| cell.lost == *node && cell.fate == ServiceFate::StaysDown;
-            let down = self.services_where(forecast, |row| row.losses.iter().any(stays_down));
-            let stranding = self.explain(Some(node), &down)?;
-            forecast.stranded.extend(stranding.map(|stranding| ((*node).to_owned(), stranding)));
-        }
-        Ok(())
+    fn down_after_loss(&self, forecast: &Forecast, node: &str) -> Vec<&'a Service> {
+        let stays_down = |cell: &LossCell| cell.lost == node && cell.fate == ServiceFate::StaysDown;
+        self.services_where(forecast, |row| row.losses.iter().any(stays_down))
     }
 
     fn services_where(&self, forecast: &Forecast, fits: impl Fn(&ServiceRow) -> bool) -> Vec<&'a Service> {
@@ -172,26 +235,35 @@ impl<'a> Scheduler<'a> {
         if down.is_empty() {
             return Ok(None);
         }
-        let ids = |services: &[&Service]| Vec::from_iter(services.iter().map(|service| service.id.clone()));
-        let mut stranding = Stranding { services: ids(down), ..Stranding::default() };
         if lost.is_some_and(|node| self.quorum_holders.contains(&node)) {
+            let obstacles = vec![Obstacle::Quorum];
             return Ok(Some(Stranding {
+                services: ids(down),
                 explained: ids(down),
-                obstacles: vec![Obstacle::Quorum],
-                ..stranding
+                obstacles,
+                displaced: Vec::new(),
             }));
         }
-
         let candidates = Obstacle::candidates(&self.given, &self.simulator.services, lost);
-        let free = self.without(&candidates, lost)?;
+        self.explain_by(&candidates, lost, down).map(Some)
+    }
+
+    fn explain_by(
+        &mut self,
+        candidates: &[Obstacle],
+        lost: Option<&str>,
+        down: &[&Service],
+    ) -> Result<Stranding, DrillError> {
+        let mut stranding = Stranding { services: ids(down), ..Stranding::default() };
+        let free = self.without(candidates, lost)?;
         let explained =
             Vec::from_iter(down.iter().copied().filter(|it| free.keeps(it, &self.healthy.placement)));
         if explained.is_empty() {
-            return Ok(Some(stranding));
+            return Ok(stranding);
         }
 
         stranding.explained = ids(&explained);
-        stranding.obstacles = obstacle::fewest(&candidates, |removed| {
+        stranding.obstacles = obstacle::fewest(candidates, |removed| {
             let placement = self.without(removed, lost)?;
             Ok::<_, DrillError>(
                 explained.iter().all(|service| placement.keeps(service, &self.healthy.placement)),
@@ -200,7 +272,7 @@ impl<'a> Scheduler<'a> {
         if stranding.obstacles.iter().any(Obstacle::is_constraint) {
             stranding.displaced = ids(&self.displaced(&stranding.obstacles, lost, down)?);
         }
-        Ok(Some(stranding))
+        Ok(stranding)
     }
 
     /// Returns the services that would stop without these obstacles, or give their node up to one that is `down`.
@@ -239,6 +311,10 @@ impl<'a> Scheduler<'a> {
         }
         Ok(cluster.placement)
     }
+}
+
+fn ids(services: &[&Service]) -> Vec<String> {
+    services.iter().map(|service| service.id.clone()).collect()
 }
 
 fn healthy_row(service: &Service, placement: &Placement) -> ServiceRow {

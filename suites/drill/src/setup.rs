@@ -11,6 +11,7 @@ mod devices;
 mod files;
 mod forecast;
 mod given;
+mod installed_scheduler;
 mod old_properties;
 mod plugs;
 mod resources;
@@ -36,6 +37,7 @@ use self::corosync::{CorosyncSetup, Member};
 use self::delays::{RandomDelays, WorstRace};
 use self::devices::DeviceSetup;
 pub(crate) use self::given::GivenCluster;
+pub use self::installed_scheduler::InstalledScheduler;
 use self::sbd::SbdPlan;
 use self::system::NodeSystem;
 use crate::DrillError;
@@ -127,7 +129,7 @@ impl Drill {
         check: CheckReport,
         options: &SetupOptions,
     ) -> Result<Self, DrillError> {
-        let mut given = GivenCluster::new(&wiring, &check, options);
+        let mut given = GivenCluster::new(&wiring, &check, &options.system);
         let setup = DrillSetup::new(wiring, check, options);
         match &setup {
             Err(error @ DrillError::Usage(_)) => return Err(error.clone()),

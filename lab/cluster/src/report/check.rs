@@ -80,7 +80,7 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
         @for note in notes { (card(note)) }
         footer {
             @for remark in &report.remarks { p { (with_code(remark)) } }
-            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". " @if report.probe.is_none() { "No real device was contacted. " } "In commands, words in capitals stand for your own values." }
+            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". " @if report.probe.is_none() { "No real device was contacted. " } "In commands, words in angle brackets stand for your own values." }
         }
     };
     page::render(&title, body)
@@ -106,7 +106,11 @@ fn plan(report: &CheckReport) -> Html {
         }
         @if let Some(claim) = plan.claim() {
             h2 { "Plan" }
-            p { (claim) @if let Some(request) = plan.request() { " " b { (request) } } }
+            p { (claim) }
+            @if let Some(effect) = plan.effect_in_words() {
+                @if plan.effect.is_quiet() { p { (effect) } } @else { div.card.odd { p { b { (effect) } } } }
+            }
+            @if let Some(request) = plan.request() { p { b { (request) } } }
             (commands(&plan.commands))
         }
     }

@@ -14,13 +14,14 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use fencelab_base::stop::StopHandle;
 use fencelab_base::terminal::harmless;
-use fencelab_check::{CheckInput, InputReader, ProbeHost, Rehearser};
+use fencelab_check::{CheckInput, CheckPeers, InputReader, ProbeHost, Rehearser};
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_common::report::publish::ReportOptions;
 use fencelab_common::scratch::ScratchFolder;
 use fencelab_common::signals;
 use fencelab_common::terminal::{ColorChoice, TermPainter};
 use fencelab_corpus::CorpusArgs;
+use fencelab_drill::InstalledScheduler;
 use fencelab_exec::library;
 
 pub(super) use self::rehearsal::{find_models, rehearse};
@@ -74,23 +75,21 @@ pub fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let tool = input.likely_tool();
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
-    // A program can have only one such folder, so all runs of agents share it. The first is that for the metadata.
+    // A program can have only one such folder, so all runs of agents share it.
     let scratch: LazyCell<ScratchFolder> = LazyCell::new(ScratchFolder::start);
     let machine = probe::ThisMachine::new(stop.clone(), &scratch);
-    if args.probe || !args.no_rehearsal {
-        signals::ask_to_stop(stop.clone())?;
-    }
+    signals::ask_to_stop(stop.clone())?;
     let probe = args.probe.then_some(&machine as &dyn ProbeHost);
     let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop);
     let rehearse = (!args.no_rehearsal).then_some(rehearse);
-    let describe = |name: &str| {
+    // Agents run there for their metadata, and the scheduler's copies of the CIB must go even if this program is killed.
+    if input.cib.is_some() {
         LazyCell::force(&scratch);
-        describe_agent(name)
-    };
-    let mut report =
-        fencelab_check::check_and_probe(input, &describe, rehearse, probe, &jiff::ZonedDateTime::now())
-            .with_context(|| format!("cannot check {source}"))
-            .or_exit(ExitKind::Input)?;
+    }
+    let peers = CheckPeers { rehearse, probe, scheduler: Some(&InstalledScheduler { stop: &stop }) };
+    let mut report = fencelab_check::check_with(input, &describe_agent, peers, &jiff::ZonedDateTime::now())
+        .with_context(|| format!("cannot check {source}"))
+        .or_exit(ExitKind::Input)?;
     for acceptance in &args.accept {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }

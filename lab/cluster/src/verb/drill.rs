@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use fencelab_base::stop::StopHandle;
 use fencelab_base::terminal::harmless;
-use fencelab_check::{CheckInput, CheckReport, ClusterWiring, Rehearser};
+use fencelab_check::{CheckInput, CheckPeers, CheckReport, ClusterWiring, Rehearser};
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_common::report::publish::ReportOptions;
 use fencelab_common::scratch::ScratchFolder;
@@ -18,12 +18,13 @@ use fencelab_common::terminal::{ColorChoice, TermPainter};
 use fencelab_corpus::CorpusArgs;
 use fencelab_devices::fault::Fault;
 use fencelab_drill::{
-    Cable, Drill, DrillError, DrillReport, DrillRequest, DrillVerdict, EventKind, ModelChoice,
-    ScenarioChoice, SetupOptions,
+    Cable, Drill, DrillError, DrillReport, DrillRequest, DrillVerdict, EventKind, InstalledScheduler,
+    ModelChoice, ScenarioChoice, SetupOptions,
 };
 
 use self::progress::DrillProgressBar;
 use super::check;
+use super::stack::programs::own_program;
 use crate::report::drill as pages;
 use crate::report::drill::result::{DrillResult, is_complete};
 
@@ -109,7 +110,9 @@ pub fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
     signals::ask_to_stop(stop.clone())?;
     let _scratch = ScratchFolder::start();
     let rehearse: &Rehearser<'_> = &|calls| check::rehearse(&corpus, calls, &stop);
-    let (wiring, check) = read_wiring(input, Some(rehearse))
+    let scheduler = InstalledScheduler { stop: &stop };
+    let peers = CheckPeers { rehearse: Some(rehearse), probe: None, scheduler: Some(&scheduler) };
+    let (wiring, check) = read_wiring(input, peers)
         .with_context(|| format!("cannot drill {source}"))
         .or_exit(ExitKind::Input)?;
 
@@ -128,9 +131,9 @@ pub fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
 /// Checks a configuration, and finds out which outlet powers which node.
 pub(crate) fn read_wiring(
     input: CheckInput,
-    rehearse: Option<&Rehearser<'_>>,
+    peers: CheckPeers<'_>,
 ) -> anyhow::Result<(ClusterWiring, CheckReport)> {
-    Ok(fencelab_check::read_wiring(input, &check::describe_agent, rehearse, &jiff::ZonedDateTime::now())?)
+    Ok(fencelab_check::read_wiring(input, &check::describe_agent, peers, &jiff::ZonedDateTime::now())?)
 }
 
 /// Returns the options for a cluster on this machine, with our own programs where they are asked for.
@@ -153,16 +156,6 @@ pub(crate) fn local_options(
         agents: uses_our_agents.then(|| own_program("fence-agents")).transpose()?,
         fencer: fencer.map(|program| (program, our_fencer.to_vec())),
     })
-}
-
-/// Returns the path of another of our programs, which is installed beside this one.
-fn own_program(name: &str) -> Result<PathBuf, VerbError> {
-    let path = std::env::current_exe().or_exit(ExitKind::System)?.with_file_name(name);
-    if !path.is_file() {
-        let words = format!("{} is missing; stack/agents/README.md says what to install", path.display());
-        return Err(VerbError::new(ExitKind::Untested, words));
-    }
-    Ok(path)
 }
 
 fn setup_options(args: &DrillArgs, wiring: &ClusterWiring) -> Result<SetupOptions, VerbError> {

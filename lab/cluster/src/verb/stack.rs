@@ -2,6 +2,7 @@
 
 mod init;
 mod pacemaker;
+pub(super) mod programs;
 mod search;
 mod vqsim;
 
@@ -39,6 +40,10 @@ enum StackCommand {
 }
 
 pub fn run(args: StackArgs) -> Result<ExitKind, VerbError> {
+    // The searches test the code that is in this very program.
+    if matches!(args.what, StackCommand::Search(_) | StackCommand::Vqsim(_)) {
+        programs::require_fresh_stack()?;
+    }
     match args.what {
         StackCommand::Search(args) => search::run(&args),
         StackCommand::Pacemaker(args) => pacemaker::run(&args),

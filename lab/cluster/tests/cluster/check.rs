@@ -76,7 +76,7 @@ fn a_long_result_fits_one_screen_and_ends_with_the_next_command() {
     let nodes = String::from_iter((1..=40).map(|number| format!(" n{number}")));
     let device = |number| {
         format!(
-            "pcs stonith create d{number} external/ipmi ipaddr=192.0.2.{number} hostname=n{number} colour=red\n"
+            "pcs stonith create d{number} external/ipmi ipaddr=192.0.2.{number} hostname=n{number} pcmk_colour=red\n"
         )
     };
     fixture.write("many", format!("pcs cluster setup c{nodes}\n{}", String::from_iter((1..=40).map(device))));
@@ -138,6 +138,16 @@ fn a_command_changes_the_configuration_before_it() {
     let run = fixture.run("check --no-rehearsal cib.xml change");
 
     assert_snapshot!(run.assert_exit(Exit::Findings));
+}
+
+#[test]
+fn the_next_command_names_no_file_twice() {
+    let fixture = with_cluster();
+    fixture.write("fix.sh", "pcs property set stonith-enabled=false\n");
+
+    let run = fixture.run("check --no-rehearsal cib.xml fix.sh");
+
+    run.assert_prints("as fix2.sh and run: fencelab check cib.xml fix.sh fix2.sh");
 }
 
 #[test]

@@ -17,6 +17,7 @@ mod probe;
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;
 mod rehearsal;
+mod scheduler;
 #[path = "../../../tests/support/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod support;

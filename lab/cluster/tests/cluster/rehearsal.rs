@@ -83,7 +83,7 @@ fn the_files_that_an_agent_needs_to_verify_a_certificate_are_not_supplied() {
     let docker = "ip=192.0.2.1 pcmk_host_list=alder";
     let report = check("fence_docker", &format!("{docker} ssl=1 tlscacert=/etc/ca.pem"), &[]);
     let fix = &finding(&report, "missing-option")["fix"]["pcs"];
-    assert_eq!(*fix, json!(["pcs stonith update d tlscert=VALUE tlskey=VALUE"]));
+    assert_eq!(*fix, json!(["pcs stonith update d tlscert=<VALUE1 for=d> tlskey=<VALUE2 for=d>"]));
 
     let report = check("fence_docker", &format!("{docker} ssl=1 tlscacert=/a tlscert=/b tlskey=/c"), &[]);
     assert_eq!(report["rehearsals"][0]["nodes"], json!(["alder"]), "{report:#}");
@@ -124,7 +124,7 @@ fn a_device_that_cannot_be_rehearsed_is_named_with_the_reason() {
 fn a_forgotten_password_is_not_supplied() {
     let report = check("fence_vmware_rest", "ip=192.0.2.1 username=admin pcmk_host_list=alder", &[]);
     let fix = &finding(&report, "missing-option")["fix"]["pcs"];
-    assert_eq!(*fix, json!(["pcs stonith update d password=VALUE"]));
+    assert_eq!(*fix, json!(["pcs stonith update d password=<VALUE1 for=d>"]));
     assert_eq!(report["nodes"][0]["fenceable"], "no");
 }
 

@@ -65,11 +65,12 @@ impl ReportKind {
     pub const fn format(self) -> &'static str {
         match self {
             Self::Test => "1.18",
-            Self::BenchFabric => "2.1",
-            Self::Drill | Self::Replay | Self::Ocf => "2.0",
+            Self::Replay | Self::Ocf => "2.0",
             Self::Compare => "1.4",
             Self::BenchAgent => "1.3",
-            Self::Check | Self::Verify => "1.1",
+            Self::BenchFabric | Self::Drill => "2.1",
+            Self::Check => "1.2",
+            Self::Verify => "1.1",
             Self::Quorum => "1.0",
         }
     }

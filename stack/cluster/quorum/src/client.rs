@@ -148,10 +148,11 @@ impl QnetClient {
                 self.send(MessageBody::Ask);
             }
         }
+        let is_same_ring = *state.ring == self.ring;
         // A new ring is reported only when the result of its heuristics is known.
         if let Some(passes) = state.passes {
             let result = if passes { HeuristicsResult::Pass } else { HeuristicsResult::Fail };
-            if *state.ring != self.ring {
+            if !is_same_ring {
                 (self.ring, self.vote) = (state.ring.clone(), None);
                 self.send(MessageBody::NodeList(NodeList::Membership(state.ring.clone(), result)));
             } else if passes != self.passes {
@@ -160,7 +161,7 @@ impl QnetClient {
             self.passes = passes;
         }
         // A vote counts only in the ring that was reported to the arbiter.
-        Ok(if *state.ring == self.ring { self.vote } else { None })
+        Ok(self.vote.filter(|_| is_same_ring))
     }
 
     /// Handles a message of the arbiter.

@@ -268,7 +268,7 @@ impl InputDraft {
             logs: self.logs,
             corosync,
             remarks: self.remarks,
-            accepted: Vec::new(),
+            ..CheckInput::default()
         }
     }
 

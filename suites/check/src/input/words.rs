@@ -57,7 +57,7 @@ pub(super) struct ShellCommand {
 /// Splits a line at `;`, `&&` and `||`, and drops its comment and redirections.
 pub(super) fn shell_commands(line: &str, variables: &BTreeMap<String, String>) -> Vec<ShellCommand> {
     let token = regex!(
-        r#"^(?s:(?<literal>\\.|'[^']*'|<\w[^<>=]*>)|(?<quoted>"(?:\\.|[^"\\])*")|(?<end>;|&&|\s&(?:\s|$)|\|\|)|(?<pipe>\|\s*(?<filter>\w*))|(?<dropped>\s#.*|\s[12&]?>>?\s*\S+)|(?<plain>\$\{\w+\}|\$?\w+|.))"#
+        r#"^(?s:(?<literal>\\.|'[^']*'|<\w[^<>=]*>|<\w+ for=[\w.-]+>)|(?<quoted>"(?:\\.|[^"\\])*")|(?<end>;|&&|\s&(?:\s|$)|\|\|)|(?<pipe>\|\s*(?<filter>\w*))|(?<dropped>\s#.*|\s[12&]?>>?\s*\S+)|(?<plain>\$\{\w+\}|\$?\w+|.))"#
     );
     let mut commands = Vec::new();
     let mut command = ShellCommand::default();
@@ -80,7 +80,7 @@ pub(super) fn shell_commands(line: &str, variables: &BTreeMap<String, String>) -
             command.piped_to += text;
         } else if text.starts_with('<') {
             // A placeholder such as `<your password>` stays one word.
-            command.text += &text.replace(' ', "_");
+            command.text += &text.replace([' ', '='], "_");
         } else if found.name("literal").is_some() {
             command.text += text;
         } else {

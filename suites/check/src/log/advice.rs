@@ -99,7 +99,7 @@ fn agent_timeout(proof: &Proof<'_>, setup: &KnownSetup) -> Option<String> {
         "reboot" | "off" | "on" | "list" | "status" => format!("pcmk_{action}_timeout"),
         _ => return None,
     };
-    Some(format!("Ask the device with `fencelab check --probe`. If it answers, raise {limit}."))
+    Some(format!("Ask the device with `fencelab check --probe`. If the device answers, raise {limit}."))
 }
 
 fn sbd_warning(proof: &Proof<'_>, setup: &KnownSetup) -> Option<&'static str> {

@@ -65,6 +65,9 @@ pub(super) fn advice(agent: &str, causes: &[CauseKind]) -> String {
             "If it times out, compare the key files, and check that fence_virtd runs and that the firewalls pass \
              multicast and port 1229."
         }
+        _ if causes.contains(&CauseKind::NotPermitted) => {
+            "The probe tests the connection, the login and the plug, but cannot detect a read-only account."
+        }
         _ => "The probe asks the device, and finds out which cause applies.",
     };
     format!("Run `fencelab check --probe` on a node; it switches nothing. {reading}")

@@ -1,6 +1,6 @@
 //! Collects the lines of logs that say something about fencing.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use regex::regex;
@@ -18,6 +18,10 @@ use super::{agent_words, other_programs, pasted};
 pub(super) const LINES_MAX: usize = 4_000;
 /// The number of bytes that are read of a line.
 const LINE_BYTES_MAX: usize = 1_024;
+
+/// The length within which a line names its node.
+const HEADER_BYTES: usize = 64;
+const HOSTS_MAX: usize = 2_048;
 
 /// A line that was kept.
 #[derive(Clone, Debug)]
@@ -48,6 +52,8 @@ struct LastLine {
 pub struct LogCollector {
     pub(super) entries: BTreeMap<Fact, VecDeque<LogEntry>>,
     pub(super) unknown: UnknownLines,
+    /// The nodes that have written the lines.
+    pub(super) hosts: BTreeSet<String>,
     /// The first mention of each cause.
     pub(super) mentions: Vec<MentionedError>,
     /// Whether a line came from a daemon or tool of the cluster, or had a known message.
@@ -97,6 +103,7 @@ impl LogCollector {
         self.names_agent = self.names_agent || line.contains("fence_");
         let is_log = if header::is_log_line(line) {
             self.has_cluster_lines = self.has_cluster_lines || header::is_cluster_line(line);
+            self.note_host(line);
             self.forget_warnings_of_recovered_watcher(line);
             self.unknown.forget_recovered_ring(line);
             if line.contains("requires both nodes present") {
@@ -115,6 +122,14 @@ impl LogCollector {
         };
         self.has_log_lines |= is_log;
         is_log
+    }
+
+    fn note_host(&mut self, line: &str) {
+        // Most lines are from a node that is known already, and finding the name takes a while.
+        let start = &line[..line.floor_char_boundary(HEADER_BYTES)];
+        if self.hosts.len() < HOSTS_MAX && !start.split(' ').any(|word| self.hosts.contains(word)) {
+            self.hosts.extend(header::host(line).map(str::to_owned));
+        }
     }
 
     /// Returns whether no line of a log was seen.

@@ -8,8 +8,10 @@ use super::devices::{self, DeviceTrouble};
 use super::episode::{self, Episode};
 use super::failure::{self, Diagnosis};
 use super::fencing::{FencingOutcome, LogGap, LoggedFencing};
+use super::header::is_same_node;
 use super::history::{LogEvent, LogHistory};
 use super::known_setup::KnownSetup;
+use super::last_words::LostSpan;
 use super::messages::Fact;
 use super::proof::Proof;
 use super::trigger::{self, LEAD_SECONDS};
@@ -28,10 +30,14 @@ pub(crate) struct LogExplanation {
     /// The findings that only suggest a failure.
     pub(crate) hints: Vec<CheckFinding>,
     pub(crate) remarks: Vec<String>,
+    /// Whether the configuration lists all nodes, and each has written some of the lines.
+    pub(crate) is_from_all_nodes: bool,
+    /// The nodes that have written lines.
+    pub(crate) logged_nodes: Vec<String>,
 }
 
 /// Explains the logs. The CIB says which resources are fence devices, and which passwords to mask.
-pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSetup) -> LogExplanation {
+pub(crate) fn explain(mut logs: LogCollector, cib: Option<&Element>, setup: &KnownSetup) -> LogExplanation {
     let mut result = LogExplanation::default();
     if logs.is_empty() {
         return result;
@@ -41,6 +47,9 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
             "Some messages occur very often in the logs, so only the last {LINES_MAX} of each were read."
         ));
     }
+    let has_log = |node: &String| logs.hosts.iter().any(|host| is_same_node(host, node));
+    result.is_from_all_nodes = !setup.nodes.is_empty() && setup.nodes.iter().all(has_log);
+    result.logged_nodes = logs.hosts.into_iter().collect();
     let history = LogHistory::new(logs.entries.into_values().flatten().collect());
     let narrator = Narrator::new(cib);
     let mut episodes = episode::episodes(&history);
@@ -56,8 +65,15 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
         ));
         episodes = most_important(episodes);
     }
+    let spans = Vec::from_iter(episodes.iter().filter_map(|episode| LostSpan::of(episode, &history)));
+    let are_last_words = |events: &[&LogEvent]| {
+        spans.iter().any(|span| events.iter().all(|event| span.has(&event.entry.line)))
+    };
     for (index, episode) in episodes.iter().enumerate() {
         let mut fencing = explain_episode(episode, &episodes, &history, &narrator, setup);
+        if let Some(span) = LostSpan::of(episode, &history) {
+            span.quote(&logs.unknown.take_last_words(&span, cib), &mut fencing.steps);
+        }
         let later_outcomes: Vec<FencingOutcome> =
             episodes[index + 1..].iter().filter(|other| other.is_like(episode)).map(outcome).collect();
         let mentions_later_success =
@@ -66,7 +82,8 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
             && (later_outcomes.iter().any(|later| later.is_success()) || mentions_later_success);
         // Of the failures since the last success, the last one stands for all.
         let is_repeated = later_outcomes.contains(&FencingOutcome::Failed);
-        if !fencing.recovered && (fencing.outcome.is_success() || !is_repeated) {
+        let is_of_lost_node = fencing.outcome == FencingOutcome::Failed && are_last_words(&episode.events);
+        if !fencing.recovered && !is_of_lost_node && (fencing.outcome.is_success() || !is_repeated) {
             result.findings.extend(finding(&fencing));
         }
         result.fencings.push(fencing);
@@ -78,12 +95,13 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
     let reports_loss = episodes.is_empty()
         && troubles.is_empty()
         && (cib.is_none() || split_without_fencing(&history).is_some());
-    let unknown_errors = logs.unknown.finding(&history, &troubles, cib, reports_loss);
+    let unknown_errors = logs.unknown.finding(&history, &troubles, cib, reports_loss, &spans);
     result.hints.extend(logs.unknown.note_on_failed_runs(&history, &troubles, cib));
     let undefined = undefined::failures(&history, &troubles, &logs.ordinary, cib);
     for trouble in troubles {
+        let is_of_lost_node = are_last_words(&trouble.events);
         let fencing = explain_trouble(trouble, &narrator, setup);
-        if !fencing.recovered {
+        if !fencing.recovered && !is_of_lost_node {
             result.findings.extend(finding(&fencing));
         }
         result.fencings.push(fencing);
@@ -304,7 +322,7 @@ fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<LogGa
     let gap = |name| {
         LogGap::new(
             format!("The logs do not show why {name} failed."),
-            "Look for \"stderr\" in the log of the node that ran it (journalctl needs --all), or run `fencelab check --probe` there.",
+            "Look for \"stderr\" in the log of the node that ran it (journalctl needs --all). Run `fencelab check --probe` there.",
         )
     };
     names.into_iter().map(gap).collect()

@@ -68,8 +68,13 @@ fn agent_lines<'a>(run: &LogEvent, history: &'a LogHistory) -> Vec<&'a LogEvent>
         let is_unmarked = line.pid.is_empty()
             && (line.agent != "sbd" || run.device.to_lowercase().contains("sbd"))
             || line.agent.starts_with("external/");
-        let is_tied =
-            if is_unmarked { is_only_run && run.second - line.second <= 2 } else { line.pid == run.pid };
+        let is_tied = if is_unmarked {
+            // fencelab's own daemon names the device instead of the process.
+            (is_only_run || !line.device.is_empty() && line.device == run.device)
+                && run.second - line.second <= 2
+        } else {
+            line.pid == run.pid
+        };
         line.fact == Fact::AgentSaid && line.shares_host_with(run) && is_tied
     };
     history.between(run.second - RUN_SECONDS_MAX, run.second + 1).iter().filter(is_from_run).collect()
@@ -86,6 +91,7 @@ pub(super) fn failed_power_on<'a>(run: &LogEvent, history: &'a LogHistory) -> Ve
 pub(super) fn is_ended_by_pacemaker(result: &str) -> bool {
     result.to_lowercase().starts_with("timed out")
         || result.contains("did not complete")
+        || result.contains(" was killed after ")
         || result == "OCF_TIMEOUT"
 }
 

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::cause::{CauseKind, LoggedCause};
-use super::header::is_same_node;
 use crate::{CheckFinding, FindingKind};
 
 const ENDED_WITH_ITS_NODE: &str =
@@ -178,7 +177,7 @@ impl LoggedFencing {
         }
     }
 
-    fn has(&self, kind: CauseKind) -> bool {
+    pub(crate) fn has(&self, kind: CauseKind) -> bool {
         self.causes.iter().any(|cause| cause.kind == kind)
     }
 
@@ -196,37 +195,6 @@ impl LoggedFencing {
     pub(crate) fn has_led_to(&self, finding: &CheckFinding) -> bool {
         !self.recovered && self.judgement().0 == Some(finding.kind) && finding.reason == self.reason()
     }
-
-    /// Gives each cause the findings of a fitting kind that are about its node and its devices.
-    pub fn link(&mut self, findings: &[CheckFinding]) {
-        let target = self.target.as_deref();
-        for cause in self.trigger.iter_mut().chain(&mut self.causes) {
-            cause.findings =
-                findings.iter().filter(|finding| fits(finding, cause, target)).cloned().collect();
-        }
-    }
-}
-
-/// Returns whether a finding may explain a cause in the fencing of `target`.
-fn fits(finding: &CheckFinding, cause: &LoggedCause, target: Option<&str>) -> bool {
-    if !cause.candidates.iter().chain([&cause.kind]).any(|kind| kind.finding_kinds().contains(&finding.kind))
-    {
-        return false;
-    }
-    // The timeouts of fencing do not apply to a monitor.
-    if finding.kind == FindingKind::ShortTimeout && target.is_none() && cause.kind != CauseKind::SbdTimeout {
-        return false;
-    }
-    // Where both name nodes, or both name devices, they must have one in common.
-    let compares_nodes = target.is_some() && !finding.nodes.is_empty();
-    let has_node = target.is_some_and(|target| finding.nodes.iter().any(|node| is_same_node(node, target)));
-    let compares_devices = !finding.devices.is_empty() && !cause.devices.is_empty();
-    let has_device = finding.devices.iter().any(|device| cause.devices.contains(device));
-    if compares_nodes || compares_devices {
-        return (has_node || !compares_nodes) && (has_device || !compares_devices);
-    }
-    // There is nothing to compare, so the finding or the cause must be about the whole cluster.
-    finding.devices.is_empty() && (finding.nodes.is_empty() || target.is_none() && cause.devices.is_empty())
 }
 
 /// Something that the logs do not show. Reports print it as one text.

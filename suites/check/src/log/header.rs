@@ -70,7 +70,8 @@ pub(super) fn is_cluster_line(line: &str) -> bool {
 pub(super) fn host(line: &str) -> Option<&str> {
     let host = line.get(HOST.captures(line.as_bytes())?.name("host")?.range())?;
     // corosync's own file may name no node, so that the name of the program stands in its place.
-    (host != "corosync").then_some(host)
+    // Earlier versions of fencelab's daemon have the level there.
+    (!["corosync", "ERROR", "INFO", "WARN"].contains(&host)).then_some(host)
 }
 
 /// Returns the program and its message. The name of a file or a node may hold words such as "warn" or "fail".
@@ -80,7 +81,7 @@ pub(super) fn after_host(line: &str) -> &str {
 }
 
 /// Returns whether two names mean the same node. Syslog often leaves out the domain.
-pub(super) fn is_same_node(a: &str, b: &str) -> bool {
+pub(crate) fn is_same_node(a: &str, b: &str) -> bool {
     let is_short_for = |short: &str, long: &str| {
         long.split_once('.').is_some_and(|(first, _)| first.eq_ignore_ascii_case(short))
     };

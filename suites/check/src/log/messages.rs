@@ -64,6 +64,19 @@ pub(super) enum Fact {
 const MESSAGES: &[(Fact, &str)] = &[
     // A device may be named like an agent.
     (Fact::FailureCounted, r"^[\s>*]*{resource}: migration-threshold=\S+ fail-count=[1-9I]"),
+    // fencelab's own fencing daemon. What an agent says comes first, because it can contain any words.
+    (Fact::AgentSaid, r"fencelab.fenced.*?: (?<agent>fence_\w+) (?:of {device} )?says: {text…}"),
+    (Fact::Requested, r"fencelab.fenced.*?: {client} asks for '{action}' of {target}"),
+    (
+        Fact::Delegated,
+        r"fencelab.fenced.*?: Asking {by} to perform '{action}' action targeting {target} using {device}",
+    ),
+    (Fact::DeviceChecked, r"The action '{action}' targeting no node using {device} returned {result…}"),
+    (Fact::DeviceEnded, r"The action '{action}' targeting {target} using {device} returned {result…}"),
+    (
+        Fact::Ended,
+        r"Operation '{action}' targeting {target} by {executor} for (?:{client}|\S+) ended with {result…}",
+    ),
     // What agents write. It comes early, because it can contain any words.
     (
         Fact::AgentSaid,
@@ -260,7 +273,7 @@ const MESSAGES: &[(Fact, &str)] = &[
         r"{device} (?:can not|is not eligible to) fence (?:\({action}\) )?{target}(?: \([^)]*\))?: {text…}",
     ),
     (Fact::Listed, r"Refreshing (?:port|target) list for {device}"),
-    (Fact::ListFailed, r"Assuming {device} cannot fence {target} because (?<result>list .*)"),
+    (Fact::ListFailed, r"Assuming {device} cannot fence {target},? because (?<result>list .*)"),
     (Fact::ListFailed, r"Disabling port list queries for {device}{text…}"),
     // From 1.1.14 to 1.1.21 and up to 2.0.2, the target comes before the action.
     (
@@ -421,7 +434,7 @@ impl Message {
         }
         .to_owned();
         let mut by = name("by");
-        if ["<no-one>", "<anyone>", "unknown node", "the cluster", "We"].contains(&by.as_str()) {
+        if ["<no-one>", "<anyone>", "unknown node", "the cluster", "We", "nobody"].contains(&by.as_str()) {
             by.clear();
         }
         let (fact, _) = MESSAGES[row];

@@ -13,8 +13,10 @@ use super::collector::LINES_MAX;
 use super::devices::DeviceTrouble;
 use super::error_lines::{self, DaemonError};
 use super::failure::{RUN_SECONDS_MAX, failed_power_on};
+use super::fencing::LogLine;
 use super::header::{Timestamp, host};
 use super::history::{LogEvent, LogHistory};
+use super::last_words::LostSpan;
 use super::messages::{Fact, Message};
 use super::other_programs::{ForeignReport, fenced_node};
 use super::proof::Proof;
@@ -123,6 +125,18 @@ impl UnknownLines {
         self.lines.retain(|old| !(old.line.contains(&fault) && host(&old.line) == host(line)));
     }
 
+    /// Takes out the errors that a node has logged while it was lost, and returns them without their secrets.
+    pub(super) fn take_last_words(&mut self, span: &LostSpan<'_>, cib: Option<&Element>) -> Vec<LogLine> {
+        let (taken, kept) =
+            std::mem::take(&mut self.lines).into_iter().partition(|line| span.has(&line.line));
+        self.lines = kept;
+        let masked = |line: UnknownLine| LogLine {
+            source: line.source.to_string(),
+            text: without_secrets(&line.line, cib),
+        };
+        VecDeque::into_iter(taken).map(masked).collect()
+    }
+
     /// Returns a note with the lines that failed runs wrote besides their known errors, if those leave the cause open.
     pub(super) fn note_on_failed_runs(
         &self,
@@ -163,11 +177,14 @@ impl UnknownLines {
         troubles: &[DeviceTrouble<'_>],
         cib: Option<&Element>,
         reports_loss: bool,
+        spans: &[LostSpan<'_>],
     ) -> Option<CheckFinding> {
         let explained = Explained::new(history, troubles);
         let events = history.events.iter().filter(|event| {
             let is_loss = matches!(event.fact, Fact::TokenLost | Fact::MessagesLost);
-            !(is_loss && reports_loss || explained.has_event(event))
+            !(is_loss && reports_loss
+                || explained.has_event(event)
+                || spans.iter().any(|span| span.has(&event.entry.line)))
         });
         let others = self.lines.iter().filter(|line| !explained.has_line(line)).chain(&self.dropped);
         let mut lines: Vec<_> = events.map(|event| (&event.entry.source, &event.entry.line)).collect();

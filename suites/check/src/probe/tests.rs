@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::*;
-use crate::{CheckInput, CheckReport, CheckVerdict, check_and_probe, known_agent};
+use crate::{CheckInput, CheckPeers, CheckReport, CheckVerdict, check_with, known_agent};
 
 /// The exit code and the text of an agent, for its input.
 type Script = fn(&str) -> (i32, &'static str);
@@ -82,7 +82,13 @@ impl ScriptedHost {
 
     fn probe_text(&self, text: &str) -> CheckReport {
         let input = CheckInput::read(text.as_bytes()).unwrap();
-        check_and_probe(input, &known_agent, None, Some(self), &jiff::ZonedDateTime::now()).unwrap()
+        check_with(
+            input,
+            &known_agent,
+            CheckPeers { probe: Some(self), ..CheckPeers::default() },
+            &jiff::ZonedDateTime::now(),
+        )
+        .unwrap()
     }
 }
 

@@ -1,10 +1,12 @@
-//! Fills the placeholders of a plan with trial values, so that the plan can be checked.
+//! Fills the placeholders of a plan with trial values, so that the plan can be checked, and labels them for print.
+
+use std::collections::BTreeMap;
 
 use fencelab_cib::Element;
 use fencelab_cib::agent::ValueType;
 
 use crate::agents::DescribedAgent;
-use crate::fix::{ConfigChange, NODE, VALUE, is_placeholder};
+use crate::fix::{ConfigChange, NODE, VALUE, is_placeholder, placeholder_label};
 use crate::rules::mentions;
 
 const SEPARATORS: [char; 6] = [':', ';', ',', '=', '/', ' '];
@@ -20,6 +22,39 @@ pub(super) fn used_by(change: &ConfigChange) -> impl Iterator<Item = &str> {
 /// Returns whether a change leaves it to the administrator which node a device belongs to.
 pub(super) fn asks_for_node(change: &ConfigChange) -> bool {
     used_by(change).any(|word| word == NODE)
+}
+
+/// Gives each placeholder its own label, such as `<PLUG1 for=n3>`. Returns the changes and the labels.
+pub(super) fn label(changes: &[ConfigChange]) -> (Vec<ConfigChange>, Vec<String>) {
+    let mut counts = BTreeMap::<String, usize>::new();
+    let mut labels = Vec::new();
+    let mut labelled = Vec::new();
+    for change in changes {
+        let device = change.devices().first().copied().unwrap_or_default();
+        labelled.push(change.map_values(|_, value| {
+            replace_words(value, |word, node| {
+                let count = counts.entry(word.to_owned()).or_default();
+                *count += 1;
+                let label = placeholder_label(word, *count, node.unwrap_or(device));
+                labels.push(label.clone());
+                label
+            })
+        }));
+    }
+    (labelled, labels)
+}
+
+/// Replaces each placeholder in a value. `replace` also gets the node before it, if it is in a map.
+fn replace_words(value: &str, mut replace: impl FnMut(&str, Option<&str>) -> String) -> String {
+    let mut replaced = String::new();
+    let mut node = None;
+    for part in value.split_inclusive(SEPARATORS) {
+        let (word, separator) = part.split_at(part.trim_end_matches(SEPARATORS).len());
+        replaced += &if is_placeholder(word) { replace(word, node) } else { word.to_owned() };
+        replaced += separator;
+        node = (separator == ":" && !is_placeholder(word)).then_some(word);
+    }
+    replaced
 }
 
 /// An imagined administrator, who gives each placeholder a sensible value.
@@ -56,18 +91,11 @@ impl<'a> TrialAnswers<'a> {
 
     pub(super) fn fill(&mut self, change: &ConfigChange) -> ConfigChange {
         change.map_values(|option, value| {
-            let mut filled = String::new();
-            for part in value.split_inclusive(SEPARATORS) {
-                let (word, separator) = part.split_at(part.trim_end_matches(SEPARATORS).len());
-                filled += &match word {
-                    NODE => self.node(change, value),
-                    VALUE => self.value(change, option),
-                    _ if is_placeholder(word) => self.number(word),
-                    _ => word.to_owned(),
-                };
-                filled += separator;
-            }
-            filled
+            replace_words(value, |word, _| match word {
+                NODE => self.node(change, value),
+                VALUE => self.value(change, option),
+                _ => self.number(word),
+            })
         })
     }
 

@@ -3,16 +3,22 @@
 //! The search works as a careful administrator would. It applies the fixes for one kind of finding to a copy, and checks
 //! the copy again. The next fixes come from that new check, so they build on the earlier ones and cannot undo them.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
 
+use super::Preview;
 use super::placeholders::{self, TrialAnswers, TrialNumbers};
 use crate::agents::DescribedAgent;
 use crate::answer::decision_for;
+use crate::finding::join_with_and;
 use crate::fix::{ConfigChange, FixCommands};
 use crate::input::apply_changes;
-use crate::{Acceptance, CheckFinding, CheckReport, FindingKind, NodeFenceability, RepairPlan, Severity};
+use crate::{
+    Acceptance, CheckFinding, CheckReport, Disturbance, FindingKind, NodeFenceability, PlanEffect,
+    RepairPlan, Severity,
+};
 
 /// The number of trials after which the search gives up, and keeps what it has proved so far.
 const TRIALS_MAX: usize = 40;
@@ -26,6 +32,7 @@ pub(crate) struct Planner<'a> {
     /// Applies the rules to another CIB, with the other files of the cluster.
     pub(crate) recheck: &'a dyn Fn(Element) -> Option<CheckReport>,
     pub(crate) accepted: &'a [Acceptance],
+    pub(crate) preview: &'a Preview<'a>,
 }
 
 /// One change of a plan.
@@ -40,6 +47,8 @@ struct Step {
 #[derive(Clone, Default)]
 struct Attempt {
     steps: Vec<Step>,
+    /// The changes of the steps, with trial values for their placeholders.
+    filled: Vec<ConfigChange>,
     /// The findings whose fixes have been applied.
     applied: Vec<CheckFinding>,
     /// The findings that the copy has, apart from the accepted ones.
@@ -59,6 +68,10 @@ struct Search<'a> {
     observed: Vec<CheckFinding>,
     /// The names of the nodes, from the one with the fewest routes.
     nodes: Vec<&'a str>,
+    /// Whether the scheduler is asked about each trial, and not only about the finished plan.
+    is_careful: bool,
+    /// Why the fixes of some findings are left out, by the reason of each finding.
+    withheld: RefCell<BTreeMap<String, String>>,
 }
 
 impl Planner<'_> {
@@ -67,19 +80,31 @@ impl Planner<'_> {
         let start = Attempt::from_report(report, self.accepted);
         let has_changes = start.findings.iter().any(|finding| !finding.changes.is_empty());
         if !has_changes {
-            report.plan.decisions = decisions(&start);
+            report.plan.decisions = decisions(&start, &BTreeMap::new());
             return;
         }
 
-        let search = Search::new(self, report);
+        let mut search = Search::new(self, report);
         if start.open().next().is_none() {
             let fixes = Vec::from_iter(report.findings.iter().map(|note| search.optional_fix(&start, note)));
             report.findings.iter_mut().zip(fixes).for_each(|(note, fix)| note.fix = fix);
             return;
         }
 
-        let proved = search.best_plan(&start);
-        write_plan(report, &start, proved);
+        let mut proved = search.best_plan(&start);
+        let mut answer = search.disturbances(&proved);
+        if search.objection(&proved.filled, &answer).is_some() {
+            search.is_careful = true;
+            proved = search.best_plan(&start);
+            answer = search.disturbances(&proved);
+        }
+
+        let effect = match answer {
+            Ok(disturbances) => PlanEffect::Predicted { disturbances, has_status: self.preview.has_status() },
+            Err(reason) => PlanEffect::Unknown { reason },
+        };
+        let withheld = search.withheld.into_inner();
+        write_plan(report, &start, proved, effect, &withheld);
     }
 }
 
@@ -92,7 +117,46 @@ impl<'a> Search<'a> {
         let mut nodes = Vec::from_iter(&report.nodes);
         nodes.sort_by_key(|node| node.routes.len());
         let nodes = nodes.into_iter().map(|node| node.name.as_str()).collect();
-        Self { planner, report, of_rules, observed, nodes }
+        Self { planner, report, of_rules, observed, nodes, is_careful: false, withheld: RefCell::default() }
+    }
+
+    fn disturbances(&self, attempt: &Attempt) -> Result<Vec<Disturbance>, String> {
+        if attempt.filled.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.planner.preview.disturbances(self.report, &attempt.filled)
+    }
+
+    /// Returns the sentences that say why no plan may have these changes, given the scheduler's answer about them.
+    fn objection(
+        &self,
+        changes: &[ConfigChange],
+        answer: &Result<Vec<Disturbance>, String>,
+    ) -> Option<String> {
+        match answer {
+            Ok(disturbances) => disturbances.iter().any(Disturbance::is_lasting).then(|| {
+                format!(
+                    "The plan has no command for this, because Pacemaker would {} at once. First bring all nodes online, and repair and clean up failed resources. Then check again.",
+                    join_with_and(disturbances)
+                )
+            }),
+            Err(reason) => changes.iter().any(|change| self.planner.preview.is_risky(change)).then(|| {
+                format!(
+                    "The plan has no command for this, because the change can stop services or fence a node. The check cannot rule that out, because {reason}."
+                )
+            }),
+        }
+    }
+
+    /// Returns whether the attempt that has fixed a `batch` may go into a plan. If not, it notes the reason.
+    fn is_allowed(&self, attempt: &Attempt, batch: &[CheckFinding]) -> bool {
+        let Some(objection) = self.objection(&attempt.filled, &self.disturbances(attempt)) else {
+            return true;
+        };
+        if let [finding] = batch {
+            self.withheld.borrow_mut().insert(finding.reason.clone(), objection);
+        }
+        false
     }
 
     /// Returns the plan that leaves the fewest findings.
@@ -175,14 +239,18 @@ impl<'a> Search<'a> {
         if finding.changes.is_empty() {
             return false;
         }
+        // A command that still has a placeholder is refused, and the commands after it run all the same.
+        let is_complete =
+            current.steps.iter().all(|step| placeholders::used_by(&step.change).next().is_none());
+        let can_fence_all = current.can_fence_all && is_complete;
         // With fencing enabled, Pacemaker recovers nothing from a node that it cannot fence.
         if finding.kind == FindingKind::FencingDisabled {
             let mut others = current.open().filter(|other| other.kind != finding.kind);
-            return current.can_fence_all && others.all(|other| other.severity > Severity::Warning);
+            return can_fence_all && others.all(|other| other.severity > Severity::Warning);
         }
         // Nor does it start anything before it has fenced the nodes that it has not seen.
         let mut settings = finding.changes.iter().flat_map(ConfigChange::settings);
-        if !current.can_fence_all && settings.any(|setting| setting == ("", "startup-fencing")) {
+        if !can_fence_all && settings.any(|setting| setting == ("", "startup-fencing")) {
             return false;
         }
 
@@ -226,6 +294,9 @@ impl<'a> Search<'a> {
         let attempts = (0..answers).filter_map(|first_node| self.check_copy(&steps, &applied, first_node));
         let cured = attempts.filter(|next| batch.iter().all(|it| same_as(it, &next.findings).is_none()));
         let next = cured.min_by_key(|next| (next.is_worse_than(current), next.open().count()))?;
+        if self.is_careful && !self.is_allowed(&next, batch) {
+            return None;
+        }
 
         let waiting = current.open().filter(|it| it.kind != batch[0].kind && self.may_fix(current, it));
         let postponed = waiting.map(|it| it.kind).chain(current.postponed.iter().copied()).collect();
@@ -234,7 +305,7 @@ impl<'a> Search<'a> {
 
     /// Applies steps to a copy of the configuration, and checks it.
     fn check_copy(&self, steps: &[Step], applied: &[CheckFinding], first_node: usize) -> Option<Attempt> {
-        let Planner { cib, find_agent, recheck, accepted } = *self.planner;
+        let Planner { cib, find_agent, recheck, accepted, .. } = *self.planner;
         let mut answers = TrialAnswers::new(cib, find_agent, &self.nodes, first_node);
         let changes = Vec::from_iter(steps.iter().map(|step| answers.fill(&step.change)));
         let mut report = recheck(apply_changes(cib.clone(), &changes)?)?;
@@ -251,6 +322,7 @@ impl<'a> Search<'a> {
         }
         Some(Attempt {
             steps: steps.to_vec(),
+            filled: changes,
             applied: applied.to_vec(),
             ..Attempt::from_report(&report, accepted)
         })
@@ -266,12 +338,24 @@ impl<'a> Search<'a> {
         true
     }
 
-    /// Returns the commands for a note of a cluster that passes, if it still passes after them.
+    /// Returns the commands for a note of a cluster that passes, if it still passes after them and they disturb nothing.
     fn optional_fix(&self, start: &Attempt, note: &CheckFinding) -> FixCommands {
         let is_proved = note.severity == Severity::Note
             && self.may_fix(start, note)
-            && self.try_fixes(start, std::slice::from_ref(note)).is_some_and(|it| it.open().next().is_none());
-        if is_proved { note.changes.iter().cloned().collect() } else { FixCommands::default() }
+            && self.try_fixes(start, std::slice::from_ref(note)).is_some_and(|it| self.is_harmless(&it));
+        if is_proved {
+            placeholders::label(&note.changes).0.into_iter().collect()
+        } else {
+            FixCommands::default()
+        }
+    }
+
+    fn is_harmless(&self, attempt: &Attempt) -> bool {
+        if attempt.open().next().is_some() {
+            return false;
+        }
+        let answer = self.disturbances(attempt);
+        self.objection(&attempt.filled, &answer).is_none() && answer.unwrap_or_default().is_empty()
     }
 }
 
@@ -356,35 +440,48 @@ fn restore_placeholders(finding: &mut CheckFinding, numbers: &TrialNumbers) {
 }
 
 /// Renders the commands of the proved steps, and says what is left to the administrator.
-fn write_plan(report: &mut CheckReport, start: &Attempt, proved: Attempt) {
+fn write_plan(
+    report: &mut CheckReport,
+    start: &Attempt,
+    proved: Attempt,
+    effect: PlanEffect,
+    withheld: &BTreeMap<String, String>,
+) {
     for finding in &mut report.findings {
         finding.planned = start.open().any(|open| open == finding) && proved.has_fixed(finding, start);
     }
     if report.findings.iter().all(|finding| !finding.planned) {
-        report.plan.decisions = decisions(start);
+        report.plan.decisions = decisions(start, withheld);
         return;
     }
 
+    let changes = Vec::from_iter(proved.steps.iter().map(|step| step.change.clone()));
+    let (changes, placeholders) = placeholders::label(&changes);
     for (position, finding) in report.findings.iter_mut().enumerate() {
-        let own = proved.steps.iter().filter(|step| step.owner == position);
-        finding.fix = own.map(|step| step.change.clone()).collect();
+        let own = proved.steps.iter().zip(&changes).filter(|(step, _)| step.owner == position);
+        finding.fix = own.map(|(_, change)| change.clone()).collect();
     }
     let kinds = BTreeSet::from_iter(report.findings.iter().filter(|it| it.planned).map(|it| it.kind));
-    let words = BTreeSet::from_iter(proved.steps.iter().flat_map(|step| placeholders::used_by(&step.change)));
     report.plan = RepairPlan {
-        commands: proved.steps.iter().map(|step| step.change.clone()).collect(),
+        commands: changes.into_iter().collect(),
         fixes: kinds.into_iter().map(|kind| kind.name().to_owned()).collect(),
-        placeholders: words.into_iter().map(str::to_owned).collect(),
-        decisions: decisions(&proved),
+        placeholders,
+        decisions: decisions(&proved, withheld),
+        effect,
     };
 }
 
 /// Returns one decision for each kind and remedy among the errors and warnings that are left.
-fn decisions(attempt: &Attempt) -> Vec<String> {
+fn decisions(attempt: &Attempt, withheld: &BTreeMap<String, String>) -> Vec<String> {
     let mut groups = BTreeMap::<_, Vec<&CheckFinding>>::new();
     for finding in attempt.open().filter(|finding| finding.severity <= Severity::Warning) {
         let comes_last = finding.kind == FindingKind::FencingDisabled;
-        groups.entry((comes_last, finding.kind, &finding.remedy)).or_default().push(finding);
+        let objection = withheld.get(&finding.reason);
+        groups.entry((comes_last, finding.kind, &finding.remedy, objection)).or_default().push(finding);
     }
-    groups.into_values().map(|group| decision_for(group[0], group.len() - 1)).collect()
+    let decisions = groups.into_iter().map(|((.., objection), group)| {
+        let decision = decision_for(group[0], group.len() - 1);
+        objection.map_or(decision.clone(), |objection| format!("{decision} {objection}"))
+    });
+    decisions.collect()
 }

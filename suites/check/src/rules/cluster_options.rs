@@ -3,8 +3,9 @@
 use fencelab_base::spelling;
 use fencelab_fenced::cib::RenamedOption;
 
-use super::{RuleContext, status};
-use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use super::RuleContext;
+use super::dependencies::option;
+use crate::finding::{CheckFinding, FindingKind};
 use crate::fix::ConfigChange;
 
 /// The options about fencing and quorum that have had only one name.
@@ -33,16 +34,9 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
     if options.flag("startup-fencing", true) == Ok(false) {
         let reason = "startup-fencing is false, so Pacemaker assumes that a node is down, without fencing it, if the node has not been seen since the cluster started. That node may still be running resources that Pacemaker then starts elsewhere.";
-        let finding = unsafe_option(reason);
-        findings.push(match &status::unseen_members(context)[..] {
-            [] => finding
-                .remedy("Set startup-fencing=true, but only when each node can be fenced.")
-                .fixed_by(set("startup-fencing", "true")),
-            unseen => finding.remedy(format!(
-                "Bring {} online and check again, because Pacemaker would fence an absent node as soon as you change this option.",
-                join_with_and(unseen)
-            )),
-        });
+        let finding =
+            unsafe_option(reason).remedy("Set startup-fencing=true, but only when each node can be fenced.");
+        findings.push(finding.fixed_by(set("startup-fencing", "true")));
     }
     let mut defaults =
         context.root.all("rsc_defaults").into_iter().flat_map(|defaults| defaults.named("meta_attributes"));
@@ -61,23 +55,26 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         );
     }
     if options.flag("maintenance-mode", false) == Ok(true) {
-        let reason =
-            "maintenance-mode is true, so a lost node is not fenced or recovered until you end that mode.";
-        findings.push(unsafe_option(reason).into_note());
+        let reason = "maintenance-mode is true, so Pacemaker recovers no service when a node is lost.";
+        let remedy = "When the maintenance is over, set maintenance-mode=false.";
+        findings.push(CheckFinding::new(FindingKind::NoFailover, reason).remedy(remedy));
     }
     findings
 }
 
-/// Gives a finding the fix `no-quorum-policy=stop`, unless the status shows that this would stop the services at once.
+/// Gives a finding the fix that makes the cluster obey quorum.
 pub(super) fn obey_quorum(context: &RuleContext<'_>, finding: CheckFinding) -> CheckFinding {
-    let has_status = !context.root.all("node_state").is_empty();
-    if has_status && context.root.attribute("have-quorum").is_some_and(|it| !fencelab_cib::is_true(it)) {
-        return finding.remedy(
-            "Bring back enough nodes for quorum, and only then set no-quorum-policy=stop. The CIB shows no quorum, so that setting would now stop all services.",
-        );
-    }
-    let stop = ConfigChange::Property { name: "no-quorum-policy", value: "stop".to_owned() };
-    finding.remedy("Set no-quorum-policy=stop.").fixed_by([stop])
+    let policy = quorum_policy(context);
+    let change = ConfigChange::Property { name: "no-quorum-policy", value: policy.to_owned() };
+    finding.remedy(format!("Set no-quorum-policy={policy}.")).fixed_by([change])
+}
+
+/// Returns the policy for a loss of quorum. A cluster file system cannot be unmounted without quorum, so it must freeze.
+pub(super) fn quorum_policy(context: &RuleContext<'_>) -> &'static str {
+    let needs_quorum_to_stop = context.root.all("primitive").into_iter().any(|resource| {
+        resource.get("type") == "controld" || matches!(option(resource, "fstype"), Some("gfs2" | "ocfs2"))
+    });
+    if needs_quorum_to_stop { "freeze" } else { "stop" }
 }
 
 /// Finds the options that seem to be about fencing, and that no known version of Pacemaker has.

@@ -4,7 +4,7 @@ use fencelab_base::spelling;
 use fencelab_fenced::cib::{DevicePlacement, RenamedOption};
 
 use super::remedies::{add_node, add_route, allow_elsewhere, deliberate_bans, limit_to_owner, set_levels};
-use super::{RuleContext, names, options, plugs, status};
+use super::{RuleContext, names, options, plugs};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
@@ -23,15 +23,8 @@ pub(super) fn disabled_fencing(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let reason = format!(
         "{name} is false, so no node is ever fenced. Pacemaker starts the resources of a lost node elsewhere, although that node may still be running them."
     );
-    let finding = CheckFinding::new(FindingKind::FencingDisabled, reason);
-    let due = status::due_for_fencing(context);
-    if due.is_empty() {
-        return vec![finding.fixed_by([ConfigChange::Property { name, value: "true".to_owned() }])];
-    }
-    vec![finding.remedy(format!(
-        "Enabling fencing now would fence {} at once. First bring all nodes online, repair and clean up failed resources, and give each node a working fence device. Then check again.",
-        join_with_and(due)
-    ))]
+    let enable = ConfigChange::Property { name, value: "true".to_owned() };
+    vec![CheckFinding::new(FindingKind::FencingDisabled, reason).fixed_by([enable])]
 }
 
 /// Finds the nodes that nothing can fence.
@@ -50,13 +43,18 @@ pub(super) fn unfenceable_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> 
     ]
     .map(|rule| rule(context))
     .concat();
+    // A misspelled node explains more than an sbd that nothing uses.
+    let has_misspelling = causes.iter().any(|cause| cause.kind == FindingKind::UnknownNode);
+    let consequence = match context.setup.cib.options.is_fencing_enabled() {
+        Ok(false) => "Once fencing is enabled, the resources of that node are not recovered if it fails.",
+        _ => "If that node fails, its resources are not recovered.",
+    };
     let finding = |plan: &NodePlan<'_>| {
+        let of_watchdog = || super::watchdog::why_unused(context, plan).filter(|_| !has_misspelling);
         let (cause, fix) = super::sbd::why_unfenceable(context, plan)
+            .or_else(|| Some((of_watchdog()?, Vec::new())))
             .unwrap_or_else(|| explain_unfenceable(context, plan, &causes));
-        let reason = format!(
-            "Nothing can fence {}: {cause}. If that node fails, its resources are not recovered.",
-            plan.name
-        );
+        let reason = format!("Nothing can fence {}: {cause}. {consequence}", plan.name);
         CheckFinding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]).fixed_by(fix)
     };
     unfenceable.into_iter().map(finding).collect()

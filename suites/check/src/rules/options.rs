@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_base::spelling;
 use fencelab_cib::Element;
 use fencelab_cib::agent::AgentMetadata;
-use fencelab_fenced::FenceAction;
 use fencelab_fenced::cib::{DevicePlacement, FenceResource};
 use fencelab_fenced::device::{Device, HostArgument};
+use fencelab_fenced::{FenceAction, PacemakerRelease};
 use regex::regex;
 
 use super::RuleContext;
@@ -15,7 +15,7 @@ use super::names::map_entry;
 use super::plugs::follows_power_cut;
 use super::remedies::{add_route, create, set_levels};
 use crate::agents::HardwareKind;
-use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
 use crate::fix::ConfigChange;
 use crate::ownership::OwnDevice;
 use crate::plan::NodePlan;
@@ -71,7 +71,7 @@ pub(super) fn against_metadata(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let placed: Vec<&Device> = resource.placements.values().filter_map(allowed_device).collect();
         let node_options = placed.iter().flat_map(|device| device.parameters.keys().map(String::as_str));
         let given: BTreeSet<&str> = resource.options.names().chain(node_options).collect();
-        findings.extend(unknown_options(resource, &agent.metadata, &given, &pacemaker_options));
+        findings.extend(unknown_options(context, resource, &agent.metadata, &given, &pacemaker_options));
         for device in placed {
             findings.extend(missing_options(context, resource, device, &agent.metadata));
             findings.extend(invalid_values(resource, device, &agent.metadata));
@@ -123,35 +123,66 @@ fn allowed_device(placement: &DevicePlacement) -> Option<&Device> {
     if let DevicePlacement::Allowed(device) = placement { Some(device) } else { None }
 }
 
+/// Finds the options that nothing lists. Those that another version of the agent may know are left in place.
 fn unknown_options(
+    context: &RuleContext<'_>,
     resource: &FenceResource,
     metadata: &AgentMetadata,
     given: &BTreeSet<&str>,
     pacemaker_options: &[&str],
-) -> Option<CheckFinding> {
+) -> Vec<CheckFinding> {
     let known = || metadata.parameters.keys().map(String::as_str).chain(pacemaker_options.iter().copied());
-    let mut names = Vec::new();
-    let mut values = Vec::new();
-    for name in given.iter().filter(|name| known().all(|known| known != **name)) {
+    let (mut wrong, mut doubtful, mut values) = (Vec::new(), Vec::new(), Vec::new());
+    for name in given.iter().copied().filter(|name| known().all(|known| known != *name)) {
         let similar = spelling::nearest(&name.to_lowercase(), known(), 2);
         let meant = similar.filter(|known| name.len() > 3 && !given.contains(known));
-        names.push(meant.map_or((*name).to_owned(), |known| format!("{name} (probably {known})")));
-        values.push(((*name).to_owned(), String::new()));
-        if let Some(known) = meant {
-            values.push((known.to_owned(), "VALUE".to_owned()));
+        if meant.is_none() && !context.has_own_agents && !name.starts_with("pcmk_") {
+            doubtful.push(name.to_owned());
+            continue;
         }
+        wrong.push(meant.map_or(name.to_owned(), |known| format!("{name} (probably {known})")));
+        values.push((name.to_owned(), String::new()));
+        values.extend(meant.map(|known| (known.to_owned(), printable_value(resource, name, known))));
     }
-    if names.is_empty() {
-        return None;
+
+    let (id, agent) = (&resource.id, resource.agent.as_deref().unwrap_or_default());
+    let mut findings = Vec::new();
+    if !wrong.is_empty() {
+        let reason = format!(
+            "{id} has {}, which neither {agent} nor Pacemaker lists in its metadata.",
+            join_with_and(wrong)
+        );
+        let change = ConfigChange::Options { device: id.clone(), values };
+        findings.push(CheckFinding::new(FindingKind::UnknownOption, reason).devices([id]).fixed_by([change]));
     }
-    let agent = resource.agent.as_deref()?;
-    let reason = format!(
-        "{} has {}, which neither {agent} nor Pacemaker lists in its metadata.",
-        resource.id,
-        join_with_and(names)
+    if !doubtful.is_empty() {
+        let names = join_with_and(doubtful);
+        let reason =
+            format!("{id} has {names}, which the versions of {agent} that fencelab knows do not list.");
+        let finding = CheckFinding::new(FindingKind::UnknownOption, reason).devices([id]).remedy(format!(
+            "Run the check on a node of the cluster, whose version of the agent may know {names}."
+        ));
+        // The built-in tables have no agents from the time of Pacemaker 1.
+        let is_old = context.setup.cib.options.version.release < PacemakerRelease(2, 0, 0);
+        findings.push(CheckFinding {
+            severity: if is_old { Severity::Unknown } else { finding.severity },
+            ..finding
+        });
+    }
+    findings
+}
+
+/// Returns the value of a misspelled option if the `meant` one cannot hold a secret, and otherwise a placeholder.
+fn printable_value(resource: &FenceResource, name: &str, meant: &str) -> String {
+    let is_public = regex!(
+        r"^(?:pcmk_\w+|ip|ipaddr|ipport|plug|port|lanplus|hostlist|hostname|delay|\w+_(?:timeout|wait))$"
     );
-    let change = ConfigChange::Options { device: resource.id.clone(), values };
-    Some(CheckFinding::new(FindingKind::UnknownOption, reason).devices([&resource.id]).fixed_by([change]))
+    let value =
+        resource.options.get(name).ok().flatten().filter(|value| regex!(r"^[\w.:;,-]+$").is_match(value));
+    value
+        .filter(|_| is_public.is_match(meant) && !fencelab_cib::is_secret(name))
+        .unwrap_or("VALUE")
+        .to_owned()
 }
 
 /// Finds the options that an agent needs, and gets neither from the device nor from Pacemaker.

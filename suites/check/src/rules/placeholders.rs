@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind};
-use crate::fix::is_placeholder;
+use crate::fix::{is_placeholder, label_pattern};
 use crate::plan::NodePlan;
 
 pub(super) fn unfilled(context: &RuleContext<'_>) -> Vec<CheckFinding> {
@@ -14,7 +14,7 @@ pub(super) fn unfilled(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         // Some devices have an account that is really called USER.
         found.extend(
             values
-                .filter(|value| is_placeholder(value) && *value != "USER")
+                .filter(|value| is_placeholder(value) && *value != "USER" || is_label(value))
                 .map(|value| (candidate.id(), value)),
         );
     }
@@ -25,4 +25,8 @@ pub(super) fn unfilled(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             .devices([id])
     };
     found.into_iter().map(finding).collect()
+}
+
+fn is_label(value: &str) -> bool {
+    label_pattern().find(value).is_some_and(|label| label.len() == value.len())
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_fenced::FenceAction;
+use fencelab_fenced::cib::DevicePlacement;
 
 use super::RuleContext;
 use super::options::{default_command, one_device_for_each_plug};
@@ -120,8 +121,21 @@ fn separate(context: &RuleContext<'_>, candidate: &DeviceCandidate<'_>, nodes: &
         }
         // A device without a plug, such as a BMC, must have the wrong address.
         None if is_for_one => ConfigChange::option(id, candidate.address_option(), "ADDRESS"),
-        _ => limit_to(candidate, only_node_without_bmc(context, candidate, nodes)),
+        _ => limit_to(
+            candidate,
+            only_node_without_bmc(context, candidate, nodes).or_else(|| avoided_namesake(context, candidate)),
+        ),
     }
+}
+
+/// Returns the node of a device without a host list, if both its name and its constraints point to that node alone.
+fn avoided_namesake<'a>(context: &RuleContext<'a>, candidate: &DeviceCandidate<'_>) -> Option<&'a str> {
+    let nodes = || context.plans.iter().map(|plan| plan.name);
+    let is_banned =
+        |node: &&str| matches!(candidate.resource.placements.get(*node), Some(DevicePlacement::Banned(_)));
+    let [avoided] = Vec::from_iter(nodes().filter(is_banned))[..] else { return None };
+    let namesakes = Vec::from_iter(nodes().filter(|node| context.names.is_in(candidate.id(), node)));
+    (candidate.claim != TargetClaim::Named && namesakes == [avoided]).then_some(avoided)
 }
 
 /// Returns the node that a BMC without a host list must belong to, because each of its other nodes has its own BMC.

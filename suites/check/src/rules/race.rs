@@ -7,7 +7,7 @@ use fencelab_fenced::cib::VersionSource;
 use fencelab_quorum::cluster::QuorumCluster;
 use fencelab_quorum::rules::QuorumRules;
 
-use super::cluster_options::obey_quorum;
+use super::cluster_options::{obey_quorum, quorum_policy};
 use super::names::map_entry;
 use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
@@ -192,13 +192,14 @@ fn loop_without_quorum(context: &RuleContext<'_>) -> CheckFinding {
             "Keep that policy, because this old cluster stack may ignore two_node. Do not start the cluster at boot, or set stonith-action=off.",
         );
     }
+    let policy = quorum_policy(context);
     match context.quorum.map(quorate_halves) {
         // With the command alone, the survivor of a failure would no longer fence.
         Some(0) => finding
-            .remedy("Set two_node: 1 in corosync.conf, or add a quorum device. Then set no-quorum-policy=stop."),
+            .remedy(format!("Set two_node: 1 in corosync.conf, or add a quorum device. Then set no-quorum-policy={policy}.")),
         Some(_) => obey_quorum(context, finding),
         None => finding.remedy(
-            "Make sure that corosync.conf has two_node: 1 or a quorum device, and only then set no-quorum-policy=stop.",
+            format!("Make sure that corosync.conf has two_node: 1 or a quorum device, and only then set no-quorum-policy={policy}."),
         ),
     }
 }

@@ -243,16 +243,9 @@ pub(super) fn why_unfenceable(
     plan: &NodePlan<'_>,
 ) -> Option<(String, Vec<ConfigChange>)> {
     let is_used = |finding: &CheckFinding| plan.first_choice().any(|used| finding.devices == [used.id()]);
-    let too_short = short_timeouts(context)
-        .into_iter()
-        .find(|finding| finding.severity != Severity::Note && is_used(finding));
-    if let Some(finding) = too_short {
-        return Some((
-            format!("{} does not finish in time", join_with_and(finding.devices)),
-            finding.changes,
-        ));
-    }
-    Some((super::watchdog::why_unused(context, plan)?, Vec::new()))
+    let mut too_short = short_timeouts(context).into_iter();
+    let finding = too_short.find(|finding| finding.severity != Severity::Note && is_used(finding))?;
+    Some((format!("{} does not finish in time", join_with_and(finding.devices)), finding.changes))
 }
 
 /// Returns the change that sets the cluster's timeout for fencing.

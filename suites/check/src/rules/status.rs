@@ -91,7 +91,8 @@ pub(super) fn failed_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 }
 
 /// Returns whether `in_ccm` or `crmd` of a node is set. Newer versions of Pacemaker write a time instead of a word.
-pub(crate) fn is_present(value: &str) -> bool {
+#[must_use]
+pub fn is_present(value: &str) -> bool {
     value == "online" || fencelab_cib::is_true(value) || value.parse::<u64>().is_ok_and(|time| time > 0)
 }
 
@@ -99,47 +100,6 @@ fn is_unclean(state: &&Element) -> bool {
     let has_left =
         ["in_ccm", "crmd"].iter().any(|name| state.attribute(name).is_some_and(|value| !is_present(value)));
     has_left && state.get("expected") == "member"
-}
-
-/// Returns the members that a status lacks, although it lists others.
-pub(super) fn unseen_members<'a>(context: &RuleContext<'a>) -> Vec<&'a str> {
-    let mut seen = context.root.all("node_state");
-    seen.retain(|state| state.attribute("in_ccm").is_some());
-    let is_seen = |name: &str| seen.iter().any(|state| state.get("uname").eq_ignore_ascii_case(name));
-    context.setup.members().filter(|name| !seen.is_empty() && !is_seen(name)).collect()
-}
-
-/// Returns the nodes that Pacemaker would fence as soon as it may, each with the reason.
-pub(super) fn due_for_fencing(context: &RuleContext<'_>) -> Vec<String> {
-    let unseen = unseen_members(context).into_iter();
-    let mut due = Vec::from_iter(unseen.map(|name| format!("{name} (it has not joined)")));
-    for state in context.root.all("node_state") {
-        let name = state.attribute("uname").unwrap_or(state.get("id"));
-        if is_unclean(&state) {
-            due.push(format!("{name} (it left without a shutdown)"));
-        } else if let Some(id) =
-            state.all("lrm_resource").into_iter().find_map(|it| fatal_failure(context, it))
-        {
-            due.push(format!("{name} ({id} has failed there)"));
-        }
-    }
-    due
-}
-
-/// Returns the id of a resource if its history has a failure that Pacemaker answers with fencing.
-fn fatal_failure<'a>(context: &RuleContext<'_>, history: &'a Element) -> Option<&'a str> {
-    let id = history.get("id").split(':').next()?;
-    let resources = context.root.all("primitive").into_iter().filter(|it| it.get("id") == id);
-    let fencing = resources.flat_map(|it| it.all("op")).filter(|it| it.get("on-fail") == "fence");
-    let actions = Vec::from_iter(fencing.map(|it| it.get("name")));
-    let is_fatal = |operation: &Element| {
-        let [code, status] = ["rc-code", "op-status"].map(|name| operation.number::<i32>(name));
-        match operation.get("operation") {
-            "stop" => (code, status) != (0, 0) && !WITHOUT_RESULT.contains(&status),
-            action => actions.contains(&action) && operation.get("id").ends_with("_last_failure_0"),
-        }
-    };
-    history.named("lrm_rsc_op").any(is_fatal).then_some(id)
 }
 
 /// Finds the nodes that have left without a shutdown, and have not been fenced since.
@@ -156,6 +116,6 @@ pub(super) fn unclean_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         "The status says that {} left without a shutdown, and no fencing has completed since.",
         join_with_and(&nodes)
     );
-    let remedy = "Add the logs of the other nodes, or ask the devices with --probe.";
+    let remedy = "Add the logs of the other nodes. Ask the devices with `fencelab check --probe`.";
     vec![CheckFinding::new(FindingKind::FencingTrouble, reason).nodes(nodes).remedy(remedy)]
 }

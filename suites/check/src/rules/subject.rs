@@ -28,6 +28,8 @@ pub(crate) struct RuleContext<'a> {
     pub(crate) quorum: Option<&'a QuorumRules>,
     /// The reason why the quorum rules of a corosync.conf could not be read.
     pub(crate) quorum_error: Option<String>,
+    /// Whether the metadata is that of the agents on a node of the cluster.
+    pub(crate) has_own_agents: bool,
     /// Whether the other members keep quorum after the loss of each member. It is empty without corosync.conf.
     pub(crate) keeps_quorum: BTreeMap<&'a str, bool>,
     pub(crate) names: NodeNames<'a>,

@@ -1,11 +1,9 @@
 //! Tests of single pieces of advice.
 
-use fencelab_check::{
-    CheckInput, CheckVerdict, DescribedAgent, FindingKind, MetadataOrigin, Severity, check,
-};
+use fencelab_check::{CheckInput, CheckVerdict, DescribedAgent, FindingKind, MetadataOrigin, Severity};
 use fencelab_cib::agent::AgentMetadata;
 
-use crate::common::{edit_example, run_check};
+use crate::common::{check, edit_example, run_check};
 use crate::guides::edit_guide;
 
 #[test]
@@ -50,14 +48,22 @@ fn a_fix_has_a_placeholder_for_what_the_configuration_does_not_say() {
         (
             "suse-rsa",
             "stonith update rsa-elm nodename=elk",
-            "pcs stonith update rsa-elm nodename=NODE ip_address=ADDRESS",
+            "pcs stonith update rsa-elm nodename=<NODE1 for=rsa-elm> ip_address=<ADDRESS1 for=rsa-elm>",
         ),
-        ("suse-ipmi", "stonith update bmc-oak hostname=elm", "pcs stonith update bmc-elm hostname=NODE"),
-        ("azure-sles", "", "pcs stonith update azure 'pcmk_host_map=ash:PLUG;elm:PLUG'"),
+        (
+            "suse-ipmi",
+            "stonith update bmc-oak hostname=elm",
+            "pcs stonith update bmc-elm hostname=<NODE1 for=bmc-elm>",
+        ),
+        (
+            "azure-sles",
+            "",
+            r"pcs stonith update azure pcmk_host_map=ash:<PLUG1 for=ash>\;elm:<PLUG2 for=elm>",
+        ),
         (
             "aws-rhel",
             "cluster node add oak",
-            "pcs stonith update aws 'pcmk_host_map=ash:i-0a1;elm:i-0b2;oak:PLUG'",
+            r"pcs stonith update aws pcmk_host_map=ash:i-0a1\;elm:i-0b2\;oak:<PLUG1 for=oak>",
         ),
         ("redhat-ipmi", "stonith update bmc-elm lanplus=", "pcs stonith update bmc-elm lanplus=1"),
         ("suse-ipmi", "stonith update bmc-elm interface=", "pcs stonith update bmc-elm interface=lanplus"),
@@ -92,7 +98,7 @@ fn an_assumed_route_causes_no_error() {
         for (position, level) in commands.iter().enumerate().filter(|(_, it)| it.contains("level add")) {
             for pdu in level.split(' ').filter(|word| word.starts_with("pdu")) {
                 let has_map =
-                    commands[..position].iter().any(|it| it.contains(&format!("{pdu} 'pcmk_host_map=")));
+                    commands[..position].iter().any(|it| it.contains(&format!("{pdu} pcmk_host_map=")));
                 assert!(has_map, "{edits}\n{report}");
             }
         }

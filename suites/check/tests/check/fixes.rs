@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_check::{
-    CheckFinding, CheckInput, CheckReport, FindingKind, RouteDevice, Severity, check, known_agent,
+    CheckFinding, CheckInput, CheckReport, FindingKind, RouteDevice, Severity, known_agent,
 };
 use fencelab_cib::Element;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use crate::common::edit_example;
+use crate::common::{check, edit_example, without_labels};
 use crate::guides::{GUIDES, edit_guide};
 use crate::slips::{options, slips};
 use crate::{pcs, sbd};
@@ -21,7 +21,7 @@ const ROUNDS_MAX: usize = 3;
 
 /// Checks a CIB with the other files of a cluster in the short form of [`sbd::input`].
 fn run_check(cib: &Element, cluster: &str) -> CheckReport {
-    let input = CheckInput { cib: Some(cib.clone()), ..sbd::input(cluster) };
+    let input = CheckInput { cib: Some(cib.clone()), is_of_this_node: true, ..sbd::input(cluster) };
     check(input, &known_agent, &jiff::ZonedDateTime::default()).unwrap()
 }
 
@@ -102,7 +102,7 @@ impl Administrator {
     fn follow(&mut self, cib: &Element, commands: &[String]) -> Element {
         let mut cib = cib.clone();
         for command in commands {
-            let mut words = pcs::words(command);
+            let mut words = pcs::words(&without_labels(command));
             let device = words[3].clone();
             for word in &mut words {
                 if let Some((name, value)) = word.split_once('=') {

@@ -2,6 +2,7 @@
 
 mod combined;
 mod forms;
+mod joined;
 mod lifetimes;
 mod posted;
 mod real;

@@ -187,9 +187,9 @@ fn routes_and_times_are_those_of_the_daemon() {
 fn the_plug_of_a_former_node_is_not_given_to_another() {
     for (map, expected) in [
         ("n1:1;N2.example.org:2", "'pcmk_host_map=n1:1;n2:2'"),
-        ("n1:1;node2:2", "'pcmk_host_map=n1:1;n2:PLUG'"),
+        ("n1:1;node2:2", r"pcmk_host_map=n1:1\;n2:<PLUG1 for=n2>"),
         ("1:n1;2:n2", "'pcmk_host_map=n1:1;n2:2'"),
-        ("n1:1;n7:7", "'pcmk_host_map=n1:1;n2:PLUG'"),
+        ("n1:1;n7:7", r"pcmk_host_map=n1:1\;n2:<PLUG1 for=n2>"),
     ] {
         let report = run_check(edit_example(&format!("pdu-a-hosts value={map}")), None);
         assert_eq!(report.plan.commands.pcs, [format!("pcs stonith update pdu-a {expected}")]);

@@ -1,8 +1,8 @@
 //! Clusters that cannot fence, or fence the wrong node, as pasted commands.
 
 use fencelab_check::{
-    CallOutcome, CheckInput, CheckReport, CheckVerdict, MistakenSetting, PlannedCall, RehearsedMistake,
-    check, check_and_rehearse, known_agent,
+    CallOutcome, CheckInput, CheckPeers, CheckReport, CheckVerdict, MistakenSetting, PlannedCall,
+    RehearsedMistake, check, check_with, known_agent,
 };
 
 use crate::common::kinds;
@@ -34,7 +34,7 @@ fn a_plug_that_is_named_after_another_node_is_found_and_asked_for() {
         let report = check_text(&with_vcenter(nodes, &format!("pcmk_delay_max=15 pcmk_host_map='{map}'")));
         assert_eq!(kinds(&report), expected, "{report}");
         for fix in fixes(&report).iter().filter(|fix| fix.contains("pcmk_host_map")) {
-            assert_eq!(fix.matches(":PLUG").count(), 2, "{fix}");
+            assert_eq!(fix.matches(":<PLUG").count(), 2, "{fix}");
         }
     }
 }
@@ -129,7 +129,13 @@ fn a_note_about_a_device_does_not_hide_its_failed_rehearsal() {
     let rehearse = |calls: &[PlannedCall]| vec![outcome.clone(); calls.len()];
     let now = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let input = CheckInput::read(text.as_bytes()).unwrap();
-    let report = check_and_rehearse(input, &known_agent, Some(&rehearse), &now).unwrap();
+    let report = check_with(
+        input,
+        &known_agent,
+        CheckPeers { rehearse: Some(&rehearse), ..CheckPeers::default() },
+        &now,
+    )
+    .unwrap();
     assert_eq!(kinds(&report), "rehearsal-lied", "{report}");
     assert!(report.nodes.iter().all(|node| node.best_seconds.is_none()), "{report}");
 }

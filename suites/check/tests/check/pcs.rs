@@ -7,8 +7,10 @@ use fencelab_cib::Element;
 pub(crate) fn words(command: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut is_quoted = false;
-    for character in command.chars() {
+    let mut characters = command.chars();
+    while let Some(character) = characters.next() {
         match character {
+            '\\' if !is_quoted => words.last_mut().unwrap().extend(characters.next()),
             '\'' => is_quoted = !is_quoted,
             ' ' if !is_quoted => words.push(String::new()),
             _ => words.last_mut().unwrap().push(character),

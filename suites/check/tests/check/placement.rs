@@ -10,7 +10,9 @@ const COMMANDS: &str = "pcs cluster setup web n1 n2\npcs resource create db ocf:
 fn wiring(text: &str) -> ClusterWiring {
     let mut reader = InputReader::default();
     reader.add_stream("text", text.as_bytes()).unwrap();
-    read_wiring(reader.finish().unwrap(), &known_agent, None, &jiff::ZonedDateTime::now()).unwrap().0
+    read_wiring(reader.finish().unwrap(), &known_agent, Default::default(), &jiff::ZonedDateTime::now())
+        .unwrap()
+        .0
 }
 
 /// Returns the values in all sets of one kind.

@@ -1,9 +1,9 @@
 //! Tests of the one plan: what it merges, what it refuses, and in which order it stands.
 
-use fencelab_check::{CheckInput, CheckReport, CheckVerdict, FindingKind, InputReader, check, known_agent};
+use fencelab_check::{CheckInput, CheckReport, CheckVerdict, FindingKind, InputReader, known_agent};
 use fencelab_cib::Element;
 
-use crate::common::{MISTAKES, edit_example, fill_placeholders, kinds, run_check, seeded_pairs};
+use crate::common::{MISTAKES, check, edit_example, fill_placeholders, kinds, run_check, seeded_pairs};
 use crate::pcs;
 
 pub(crate) const PAIR: &str = "pcs cluster setup grove alder birch\n";
@@ -43,9 +43,12 @@ fn two_fixes_of_one_option_become_one_command() {
     let report =
         check_text(&format!("pcs cluster setup shop n1 n2 n3\n{PDU} 'pcmk_host_map=n1:1;n2:2;node3:3'\n"));
 
-    assert_eq!(report.plan.commands.pcs, ["pcs stonith update pdu 'pcmk_host_map=n1:1;n2:2;n3:PLUG'"]);
+    assert_eq!(
+        report.plan.commands.pcs,
+        [r"pcs stonith update pdu pcmk_host_map=n1:1\;n2:2\;n3:<PLUG1 for=n3>"]
+    );
     assert_eq!(report.plan.fixes, ["unfenceable-node", "unknown-node"]);
-    assert_eq!(report.plan.placeholders, ["PLUG"]);
+    assert_eq!(report.plan.placeholders, ["<PLUG1 for=n3>"]);
 }
 
 #[test]
@@ -101,8 +104,12 @@ fn a_fix_that_would_cost_quorum_is_not_printed() {
 #[test]
 fn an_accepted_finding_is_not_in_the_plan() {
     let cib = edit_example("bmc1-delay - | bmc2-options + <nvpair id='o' name='colour' value='red'/>");
-    let input =
-        CheckInput { cib: Some(cib), accepted: vec!["fence-race".parse().unwrap()], ..CheckInput::default() };
+    let input = CheckInput {
+        cib: Some(cib),
+        accepted: vec!["fence-race".parse().unwrap()],
+        is_of_this_node: true,
+        ..CheckInput::default()
+    };
 
     let report = check(input, &known_agent, &jiff::ZonedDateTime::default()).unwrap();
 
@@ -275,7 +282,10 @@ fn no_command_rests_on_a_trial_node() {
 
     assert_eq!(
         commands,
-        [0, 1, 2].map(|number| format!("pcs stonith update helper{number} pcmk_host_list=NODE"))
+        [0, 1, 2].map(|number| format!(
+            "pcs stonith update helper{number} pcmk_host_list=<NODE{} for=helper{number}>",
+            number + 1
+        ))
     );
 }
 
@@ -289,16 +299,76 @@ fn two_nodes_stop_ignoring_quorum_only_if_one_is_known_to_keep_it() {
 }
 
 #[test]
-fn quorum_is_not_enforced_while_the_cluster_lacks_it() {
+fn a_cluster_file_system_freezes_without_quorum() {
     let ignore = "cib-bootstrap-options + <nvpair id='q' name='no-quorum-policy' value='ignore'/>";
-    let state = "status + <node_state id='1' uname='n1' in_ccm='true' crmd='online'/>";
-    for (quorum, expected) in [("1", &["pcs property set no-quorum-policy=stop"][..]), ("0", &[])] {
-        let edits = format!("{} | {ignore} | {state} | cib have-quorum={quorum}", crate::THIRD_NODE);
+    let dlm = "resources + <clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
+    for (service, policy) in [("", "stop"), (dlm, "freeze")] {
+        let report = run_check(edit_example(&format!("{} | {ignore} | {service}", crate::THIRD_NODE)), None);
 
-        let report = run_check(edit_example(&edits), None);
+        assert_eq!(
+            report.plan.commands.pcs,
+            [format!("pcs property set no-quorum-policy={policy}")],
+            "{report}"
+        );
+    }
+}
 
+#[test]
+fn a_device_gets_the_node_that_both_its_name_and_its_constraint_show() {
+    let bmc = |id: &str, number, avoided| {
+        format!(
+            "pcs stonith create {id} fence_ipmilan ip=192.0.2.{number} lanplus=1 pcmk_delay_max=9
+            pcs constraint location {id} avoids {avoided}\n"
+        )
+    };
+    for (ids, expected) in [
+        (["bmc-alder", "bmc-birch"], &["alder", "birch"][..]),
+        (["bmc-birch", "bmc-alder"], &[]),
+        (["one", "two"], &["<NODE1 for=one>", "<NODE2 for=two>"]),
+    ] {
+        let report = check_text(&[PAIR, &bmc(ids[0], 1, "alder"), &bmc(ids[1], 2, "birch")].concat());
+
+        let values = report.plan.commands.pcs.iter().filter_map(|it| it.split_once("pcmk_host_list="));
+        assert_eq!(Vec::from_iter(values.map(|(_, value)| value)), expected, "{report}");
+    }
+}
+
+#[test]
+fn a_plan_that_still_has_its_placeholders_does_not_pass() {
+    let cluster = format!("pcs cluster setup shop n1 n2 n3\n{PDU} 'pcmk_host_map=n1:1;n2:2;node3:3'\n");
+
+    let report = check_text(&(cluster.clone() + &check_text(&cluster).plan.commands.pcs.join("\n")));
+
+    assert_ne!(report.verdict, CheckVerdict::Passed, "{report}");
+    assert!(report.to_string().contains("still has the placeholder"), "{report}");
+}
+
+#[test]
+fn only_a_misspelled_option_is_removed_if_the_cluster_may_have_another_agent() {
+    let cluster = format!("{PAIR}{PDU} 'pcmk_host_map=alder:1;birch:2' pcmk_delay_max=9");
+    for (option, expected) in [
+        ("timeout=90", &[][..]),
+        ("power_timout=90", &["pcs stonith update pdu power_timout= power_timeout=90"]),
+        ("pasword=abc", &["pcs stonith update pdu pasword= password=<VALUE1 for=pdu>"]),
+    ] {
+        let report = check_text(&format!("{cluster} {option}\n"));
+
+        assert_eq!(kinds(&report), "unknown-option", "{report}");
         assert_eq!(report.plan.commands.pcs, expected, "{report}");
     }
+}
+
+#[test]
+fn a_misspelled_node_is_not_blamed_on_sbd() {
+    let report = check_text(
+        "node alder\nnode birch\nprimitive vm stonith:external/libvirt params hostlist=alder,birhc hypervisor_uri=x
+        property cib-bootstrap-options: have-watchdog=true\n",
+    );
+
+    assert!(
+        !report.answer().why.contains("sbd") && report.plan.commands.pcs[0].contains("hostlist="),
+        "{report}"
+    );
 }
 
 #[test]

@@ -1,11 +1,9 @@
 //! Clusters with SBD or reservations, set up as the vendors' guides describe them, and mistakes planted in them.
 
-use fencelab_check::{
-    CheckInput, CheckReport, CheckVerdict, FindingKind, NodeFenceability, check, known_agent,
-};
+use fencelab_check::{CheckInput, CheckReport, CheckVerdict, FindingKind, NodeFenceability, known_agent};
 use fencelab_cib::Element;
 
-use crate::common::kinds;
+use crate::common::{check, kinds};
 
 /// A cluster in a short form. Each line begins with the part that it sets; see [`input`].
 type Cluster = &'static str;

@@ -1,6 +1,9 @@
 //! Mistakes that the tests plant in the example configuration of the manual.
 
-use fencelab_check::{CheckInput, CheckReport, FindingKind, Severity, check, known_agent};
+use fencelab_check::{
+    CheckError, CheckInput, CheckPeers, CheckReport, ClusterScheduler, ClusterWiring, DescribedAgent,
+    Disturbance, FindingKind, LossForecast, Severity, check_with, known_agent,
+};
 use fencelab_cib::{Element, xpath};
 use proptest::prelude::Rng;
 use proptest::test_runner::{RngAlgorithm, TestRng};
@@ -132,7 +135,7 @@ pub(crate) fn fill_placeholders(commands: &[String]) -> Vec<String> {
     let mut filled = Vec::new();
     for command in commands {
         let node = if command.contains("bmc1") { "n1" } else { "n2" };
-        let mut command = command.replace("VALUE", "90").replace("NODE", node);
+        let mut command = without_labels(command).replace("VALUE", "90").replace("NODE", node);
         while command.contains("PLUG") || command.contains("ADDRESS") {
             number += 1;
             command = command.replacen("PLUG", &number.to_string(), 1).replacen(
@@ -146,8 +149,50 @@ pub(crate) fn fill_placeholders(commands: &[String]) -> Vec<String> {
     filled
 }
 
+/// Returns a command with only the first word of each placeholder, such as `PLUG` for `<PLUG1 for=n3>`.
+pub(crate) fn without_labels(command: &str) -> String {
+    regex::regex!(r"<([A-Z]+)\d+ for=[^>]+>").replace_all(command, "$1").into_owned()
+}
+
+/// A scheduler that never has anything to do. The tests of the program ask the real one.
+struct IdleScheduler;
+
+impl ClusterScheduler for IdleScheduler {
+    fn predict_losses(&self, _: &ClusterWiring, _: &CheckReport) -> Result<LossForecast, String> {
+        Ok(LossForecast::default())
+    }
+
+    fn settle(&self, wiring: &ClusterWiring, _: &CheckReport) -> Result<Element, String> {
+        Ok(wiring.cib.clone())
+    }
+
+    fn next_disturbances(&self, _: &Element) -> Result<Vec<Disturbance>, String> {
+        Ok(Vec::new())
+    }
+}
+
+/// Checks a cluster whose scheduler objects to nothing.
+pub(crate) fn check(
+    input: CheckInput,
+    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
+    now: &jiff::ZonedDateTime,
+) -> Result<CheckReport, CheckError> {
+    check_with(
+        input,
+        find_agent,
+        CheckPeers { scheduler: Some(&IdleScheduler), ..CheckPeers::default() },
+        now,
+    )
+}
+
+/// Checks a CIB as on one of its own nodes.
 pub(crate) fn run_check(cib: Element, corosync: Option<&str>) -> CheckReport {
-    let input = CheckInput { cib: Some(cib), corosync: corosync.map(str::to_owned), ..CheckInput::default() };
+    let input = CheckInput {
+        cib: Some(cib),
+        corosync: corosync.map(str::to_owned),
+        is_of_this_node: true,
+        ..CheckInput::default()
+    };
     check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC))
         .unwrap()
 }

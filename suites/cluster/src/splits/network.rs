@@ -17,6 +17,8 @@ pub(crate) struct SimulatedNetwork<'a, M> {
     /// The nodes that stay connected, and since when.
     pub(crate) calm: Option<(NodeSet, Duration)>,
     pub(crate) down: NodeSet,
+    /// The number of faults so far. Only a fault changes who reaches whom.
+    pub(crate) faults: usize,
     scenario: &'a SplitScenario,
     /// The faults of the scenario that are still to come.
     pending: &'a [(Duration, ClusterFault)],
@@ -43,6 +45,7 @@ impl<'a, M> SimulatedNetwork<'a, M> {
             dice: SeededDice::new(!scenario.seed),
             calm: None,
             down: NodeSet::new(),
+            faults: 0,
             scenario,
             pending: &scenario.troubles,
             started: zeros.clone(),
@@ -65,6 +68,7 @@ impl<'a, M> SimulatedNetwork<'a, M> {
             && *at <= self.now
         {
             self.pending = rest;
+            self.faults += 1;
             self.note(fault);
             let before = self.down.clone();
             self.apply_fault(fault);

@@ -15,6 +15,7 @@ use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::device::{DeviceConfig, DeviceModel};
 use fencelab_quorum::qnet::{Ring, RingId, TlsMode};
 use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::voter::NodeVoter;
 use fencelab_quorum::{NodeSet, format_nodes};
 
 use crate::splits::network::SimulatedNetwork;
@@ -61,6 +62,10 @@ struct QuorumSimulation<'a> {
     forming: BTreeMap<NodeSet, Duration>,
     /// The number of rings that have formed.
     rings: u64,
+    /// The number of faults at the time when the nodes were last grouped.
+    grouped_after: Option<usize>,
+    /// Whether a ring or a vote may have changed since the quorate rings were last listed.
+    has_changed: bool,
 }
 
 /// Plays a scenario, and returns the number of times that a partition became quorate.
@@ -86,6 +91,8 @@ pub(crate) fn run(scenario: &SplitScenario) -> Result<usize, ScenarioFinding> {
         connections: Vec::new(),
         forming: BTreeMap::new(),
         rings: 0,
+        grouped_after: None,
+        has_changed: true,
     };
 
     let mut quorate = BTreeSet::new();
@@ -96,16 +103,19 @@ pub(crate) fn run(scenario: &SplitScenario) -> Result<usize, ScenarioFinding> {
         if let Some(settings) = &settings {
             world.run_devices(settings);
         }
-        let quorate_now = world.quorate(rules.device_votes > 0);
-        for ring in quorate_now.symmetric_difference(&quorate) {
-            gains += usize::from(quorate_now.contains(ring));
-            world.network.note(format!(
-                "{} is {}quorate",
-                format_nodes(ring),
-                if quorate_now.contains(ring) { "" } else { "no longer " }
-            ));
+        // Nothing happens in most ticks, and comparing sets of nodes is most of the work.
+        if std::mem::take(&mut world.has_changed) {
+            let quorate_now = world.quorate(rules.device_votes > 0);
+            for ring in quorate_now.symmetric_difference(&quorate) {
+                gains += usize::from(quorate_now.contains(ring));
+                world.network.note(format!(
+                    "{} is {}quorate",
+                    format_nodes(ring),
+                    if quorate_now.contains(ring) { "" } else { "no longer " }
+                ));
+            }
+            quorate = quorate_now;
         }
-        quorate = quorate_now;
         let network = &world.network;
         network.require(quorate.len() < 2, "one-quorum", &title)?;
         // Some time after a majority has become calm, it must have quorum. With `wait_for_all` it need not.
@@ -161,6 +171,11 @@ impl QuorumSimulation<'_> {
 
     /// Groups the nodes that reach each other, and forms each new ring after a random delay.
     fn form_rings(&mut self) {
+        if self.grouped_after == Some(self.network.faults) && self.forming.is_empty() {
+            return;
+        }
+        (self.grouped_after, self.has_changed) = (Some(self.network.faults), true);
+
         // Each node joins the first group with all of whose members it can talk in both directions, or else begins a
         // new one. The calm nodes are the first group, so that they stay together.
         let mut wanted: Vec<NodeSet> = self.network.calm.iter().map(|(nodes, _)| nodes.clone()).collect();
@@ -268,8 +283,11 @@ impl QuorumSimulation<'_> {
                 }
             };
             if let Some(vote) = vote {
-                node.has_voted = true;
+                let status = |cluster: &QuorumCluster<'_>| cluster.voters.get(&id).map(NodeVoter::status);
+                let before = status(&self.cluster);
                 self.cluster.vote(id, vote);
+                self.has_changed |= !node.has_voted || status(&self.cluster) != before;
+                node.has_voted = true;
             }
         }
     }

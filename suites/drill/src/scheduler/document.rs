@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use fencelab_check::is_present;
 use fencelab_cib::{Element, is_secret, is_true};
 
 use super::failures::PastedFailure;
@@ -60,11 +61,21 @@ impl GivenCib {
 
     /// Returns the difference for the failed actions in the status whose effect the drill cannot work out.
     pub(crate) fn unapplied_failures(&self) -> Option<Difference> {
-        let mut failures = PastedFailure::all(&self.0);
+        self.unapplied(PastedFailure::all(&self.0))
+    }
+
+    /// Does the same without the failures of fence devices, which `check` reports by itself.
+    pub(crate) fn unapplied_service_failures(&self) -> Option<Difference> {
+        self.unapplied(
+            PastedFailure::all(&self.0).into_iter().filter(PastedFailure::may_lead_to_fencing).collect(),
+        )
+    }
+
+    fn unapplied(&self, mut failures: Vec<PastedFailure>) -> Option<Difference> {
         failures.retain(|failure| !failure.is_applied(&self.0));
         let names = join_with_and(failures.iter().map(PastedFailure::name));
         let what =
-            format!("The status shows a failed action of {names}, and the drill cannot apply its effect.");
+            format!("The status shows a failed action of {names}, and fencelab cannot apply its effect.");
         let advice =
             "Repair and clean up the failed resources, or pass the CIB as XML, from `cibadmin --query`.";
         (!failures.is_empty()).then(|| Difference::new(what).with_advice(advice))
@@ -94,12 +105,46 @@ impl GivenCib {
         (!nodes.is_empty()).then(|| Difference::in_input(what))
     }
 
+    /// Returns the name of a failed action in a pasted status that may make Pacemaker fence a node.
+    pub(crate) fn unreadable_failure(&self) -> Option<String> {
+        PastedFailure::all(&self.0)
+            .iter()
+            .find(|failure| failure.may_lead_to_fencing())
+            .map(PastedFailure::name)
+    }
+
+    /// Returns the CIB with its nodes as the status shows them. Services that it does not show can be started.
+    pub(super) fn as_it_is(&self, members: &[&str], services: &[&Service], has_quorum: bool) -> Element {
+        let mut cib = self.0.clone().with("have-quorum", u8::from(has_quorum));
+        for member in BTreeSet::from_iter(members) {
+            let Some(state) = node_state(&self.0, member) else { continue };
+            bring_online(&mut cib, member);
+            let [is_member, is_running] = ["in_ccm", "crmd"].map(|name| is_present(state.get(name)));
+            let own = child(
+                child(&mut cib, |it| it.name == "status", "status"),
+                |it| it.get("uname") == *member,
+                "node_state",
+            );
+            own.set("in_ccm", is_member);
+            own.set("crmd", if is_running { "online" } else { "offline" });
+            for name in ["join", "expected"] {
+                own.set(name, state.attribute(name).unwrap_or(if is_running { "member" } else { "down" }));
+            }
+        }
+        if !self.shows_services() {
+            let promotable = services.iter().filter(|service| service.promoted_max.is_some());
+            promotable.for_each(|service| complete_scores(&mut cib, members, service));
+        }
+        cib
+    }
+
     /// Returns the CIB with all members online, its tickets granted, and promotion scores for each service without any.
     pub(super) fn while_all_is_well(&self, members: &[&str], services: &[&Service]) -> Element {
         let mut cib = self.0.clone();
         // The order of the states decides between equal nodes, and each tool lists the nodes in another order.
         for member in BTreeSet::from_iter(members) {
             bring_online(&mut cib, member);
+            remove_attributes(&mut cib, member, |name| OWN_ATTRIBUTES.contains(&name));
         }
         grant_tickets(&mut cib);
         PastedFailure::all(&cib).iter().for_each(|failure| failure.apply(&mut cib));
@@ -134,7 +179,6 @@ fn bring_online(cib: &mut Element, member: &str) {
         .into_iter()
         .chain(online)
         .for_each(|(name, value)| state.set(name, value));
-    remove_attributes(cib, member, |name| OWN_ATTRIBUTES.contains(&name));
 }
 
 fn grant_tickets(cib: &mut Element) {
@@ -208,6 +252,20 @@ pub(super) fn set_agent_attributes(cib: &mut Element, placement: &Placement, ser
         }
     }
     has_changed
+}
+
+/// Sets the attributes by which Pacemaker remembers the unfencings of a transition. `crm_simulate` does not, so the
+/// scheduler would unfence again and again, and restart the services each time.
+///
+/// `#digests-secure` stays unset. Under [`FEATURE_SET`] it ignores the `pcmk_*` options, which newer clusters heed.
+pub(super) fn record_unfencings(cib: &mut Element, graph: &Element) {
+    for unfencing in
+        graph.all("attributes").into_iter().filter(|it| it.get("CRM_meta_stonith_action") == "on")
+    {
+        let node = unfencing.get("CRM_meta_on_node");
+        set_attribute(cib, node, "#node-unfenced", "1");
+        set_attribute(cib, node, "#digests-all", unfencing.get("CRM_meta_digests_all"));
+    }
 }
 
 /// Returns the attributes in the status of each node. Of equal promotion scores, that of the promoted node is raised.

@@ -42,6 +42,11 @@ impl PastedFailure {
         is_known && !self.is_of_device
     }
 
+    /// Returns whether Pacemaker may answer it with fencing, which `on-fail` can ask for after any action of a service.
+    pub(super) fn may_lead_to_fencing(&self) -> bool {
+        self.action == "stop" || !self.is_of_device
+    }
+
     /// Gives the node the fail count that Pacemaker has set.
     pub(super) fn apply(&self, cib: &mut Element) {
         if self.is_applied(cib) && !self.has_fail_count {

@@ -150,6 +150,10 @@ impl Obstacle {
         }
     }
 
+    pub(super) fn is_ticket(&self) -> bool {
+        matches!(self, Self::Ticket(_))
+    }
+
     /// Returns whether it is the meta attribute with which a resource is disabled.
     pub(super) fn is_target_role(&self) -> bool {
         matches!(self, Self::MetaAttribute { name, .. } if name == "target-role")

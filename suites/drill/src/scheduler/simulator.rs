@@ -1,21 +1,20 @@
-//! Runs `crm_simulate` on a machine of the harness until a cluster has settled.
+//! Runs `crm_simulate` until a cluster has settled.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
-use fencelab_suites::StopHandle;
 
 use super::document;
 use super::placement::Placement;
+use super::workplace::Workplace;
 use crate::DrillError;
-use crate::harness::{Cluster, ClusterBlueprint, MachinePlan, pacemaker};
+use crate::harness::{ClusterBlueprint, MachinePlan, pacemaker};
 use crate::service::Service;
 
 /// The number of transitions within which a cluster must settle. Each can only start what the last has allowed.
 const TRANSITIONS_MAX: usize = 12;
-const INPUT_FILE: &str = "/tmp/before.xml";
 
 /// An action of the scheduler on a resource.
 #[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
@@ -50,7 +49,7 @@ impl SettledCluster {
 }
 
 pub(super) struct Simulator<'a> {
-    machine: Cluster<'a>,
+    pub(super) workplace: Workplace<'a>,
     pub(super) services: Vec<&'a Service>,
 }
 
@@ -66,16 +65,7 @@ pub(super) fn blueprint(system: &Path) -> ClusterBlueprint {
     }
 }
 
-impl<'a> Simulator<'a> {
-    pub(super) fn start(
-        blueprint: &'a ClusterBlueprint,
-        services: Vec<&'a Service>,
-        logs: &Path,
-        stop: &'a StopHandle,
-    ) -> Result<Self, DrillError> {
-        Ok(Self { machine: Cluster::boot(blueprint, logs, stop)?, services })
-    }
-
+impl Simulator<'_> {
     /// Lets a node fail, and runs transitions until nothing changes. Between them, the agents set their attributes.
     pub(super) fn settle(&mut self, cib: Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
         let mut cluster = SettledCluster { cib, ..SettledCluster::default() };
@@ -86,7 +76,7 @@ impl<'a> Simulator<'a> {
             }
             let has_set = document::set_agent_attributes(&mut next.cib, &next.placement, &self.services);
             if !has_set && next.placement == cluster.placement {
-                // A simulation repeats some actions in each transition, such as those that follow an unfencing.
+                // A simulation repeats some actions in each transition, such as the stop of an instance with two names.
                 next.drop_endless_stops();
                 let actions = cluster.actions.difference(&next.actions).cloned().collect();
                 return Ok(SettledCluster {
@@ -105,16 +95,14 @@ impl<'a> Simulator<'a> {
 
     fn run_transition(&mut self, cib: &Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
         let failure = lost.map(|node| format!("--node-fail {}", shell_quote(node))).unwrap_or_default();
-        self.machine.write(0, INPUT_FILE, cib.to_string())?;
         let script = format!(
-            "cd /tmp
-             crm_simulate --quiet --simulate {failure} --xml-file {INPUT_FILE} --save-output after.xml \
+            "crm_simulate --quiet --simulate {failure} --xml-file before.xml --save-output after.xml \
                --save-graph graph.xml >errors 2>&1 || {{ cat errors; exit 1; }}
              echo '<result>'; cat after.xml graph.xml
              CIB_file=after.xml crm_mon --output-as xml --exclude all --include nodes,resources 2>/dev/null
              echo '</result>'"
         );
-        let output = self.machine.run(0, &script)?;
+        let output = self.workplace.run(cib, &script)?;
         if !output.is_success {
             return Err(DrillError::Unsupported(failure_reason(&output.text)));
         }
@@ -122,9 +110,10 @@ impl<'a> Simulator<'a> {
         let result =
             Element::parse(&output.text).map_err(|error| DrillError::Unsupported(error.to_string()))?;
         match <[Element; 3]>::try_from(result.children) {
-            Ok([cib, graph, status])
+            Ok([mut cib, graph, status])
                 if status.named("resources").next().is_some() || self.services.is_empty() =>
             {
+                document::record_unfencings(&mut cib, &graph);
                 let delays = graph
                     .all("attributes")
                     .into_iter()
@@ -142,7 +131,7 @@ impl<'a> Simulator<'a> {
 }
 
 /// Returns the last words of a `crm_simulate` that has failed. It prints none for an invalid transition.
-fn failure_reason(output: &str) -> String {
+pub(super) fn failure_reason(output: &str) -> String {
     let last = output.lines().map(str::trim).rfind(|line| !line.is_empty());
     let reason = last.unwrap_or(
         "crm_simulate found an invalid transition, as it does for order constraints that form a loop",

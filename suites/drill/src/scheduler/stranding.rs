@@ -6,7 +6,7 @@ use super::Obstacle;
 use crate::wording::{join_with_and, name_some};
 
 /// Services that no node may run.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Stranding {
     pub(crate) services: Vec<String>,
     /// Those of the services that run when the obstacles are removed.

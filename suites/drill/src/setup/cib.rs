@@ -220,7 +220,7 @@ fn remove_unwanted(element: &mut Element) {
 }
 
 /// Gives an id to each element that needs one and has none of its own. A CIB that was made from a text lacks most.
-fn add_ids(configuration: &mut Element, prefix: &str) {
+pub(super) fn add_ids(configuration: &mut Element, prefix: &str) {
     let mut seen = BTreeSet::new();
     configuration.visit(&mut |element| {
         let name = element.name.as_str();

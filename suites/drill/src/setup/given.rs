@@ -9,7 +9,7 @@ use fencelab_suites::StopHandle;
 use super::old_properties::UpgradedProperties;
 use super::resources::ResourceConverter;
 use super::system::{self, NodeSystem};
-use super::{SetupOptions, attributes, cib, comparison};
+use super::{attributes, cib, comparison};
 use crate::DrillError;
 use crate::cib_parts::entries;
 use crate::difference::Difference;
@@ -29,21 +29,23 @@ pub(crate) struct GivenCluster {
     pub(crate) has_quorum_rules: bool,
     pub(crate) cib: GivenCib,
     /// The services that are enabled and managed.
-    services: Vec<Service>,
+    pub(super) services: Vec<Service>,
     /// The rows of the other services.
-    unjudged: Vec<ServiceRow>,
+    pub(super) unjudged: Vec<ServiceRow>,
     system: NodeSystem,
     pub(crate) remarks: Vec<String>,
     /// What the table and the verdict take for granted. It does not prevent a pass.
     pub(crate) assumptions: Vec<String>,
     /// What prevents a pass, whatever is booted.
     pub(crate) differences: Vec<Difference>,
+    /// The attributes that a constraint reads, and that nothing seems to set.
+    pub(super) doubtful_attributes: Vec<Difference>,
     /// The scheduler's answer. It is empty until the drill has asked.
     pub(crate) forecast: Forecast,
 }
 
 impl GivenCluster {
-    pub(super) fn new(wiring: &ClusterWiring, check: &CheckReport, options: &SetupOptions) -> Self {
+    pub(super) fn new(wiring: &ClusterWiring, check: &CheckReport, root: &Path) -> Self {
         let mut given = cib::given_cib(wiring);
         let (assumption, doubts) = describe_assumed(attributes::add_favourable(&mut given));
         let no_devices = BTreeMap::new();
@@ -53,7 +55,7 @@ impl GivenCluster {
         let stopped = stopped.iter().map(|id| ServiceRow::idle(id, ServiceState::Disabled));
         let unmanaged = unmanaged.iter().map(|id| ServiceRow::idle(id, ServiceState::Unmanaged));
 
-        let system = NodeSystem { root: options.system.clone() };
+        let system = NodeSystem { root: root.to_owned() };
         let cib = GivenCib::new(given, &wiring.cib, system.has_schema(wiring.cib.get("validate-with")));
         let upgraded = UpgradedProperties::new(&wiring.properties);
         Self {
@@ -71,9 +73,10 @@ impl GivenCluster {
                 upgraded.differences,
                 status_differences(&cib, wiring),
                 remote_differences(wiring, check),
-                doubts,
+                doubts.clone(),
             ]
             .concat(),
+            doubtful_attributes: doubts,
             cib,
             forecast: Forecast::default(),
         }
@@ -109,21 +112,10 @@ impl GivenCluster {
         on_table: &dyn Fn(Vec<ServiceRow>),
     ) -> Result<(), DrillError> {
         self.system.require(&[system::SCHEDULER], &[])?;
-        // `check` adds a node of its own to a fragment that names only one.
-        let is_real = |member: &String| self.check.nodes.iter().any(|node| node.name == *member);
-        if self.members.is_empty() || !self.members.iter().all(is_real) {
+        let Some(question) = self.question() else {
             self.differences
                 .push(Difference::in_input("Without the list of nodes, nothing can be predicted."));
             return Ok(());
-        }
-
-        let holders = self.check.nodes.iter().filter(|node| node.others_keep_quorum == Some(false));
-        let question = SchedulerQuestion {
-            system: &self.system.root,
-            cib: &self.cib,
-            members: self.members.iter().map(String::as_str).collect(),
-            quorum_holders: holders.map(|node| node.name.as_str()).collect(),
-            services: &self.services,
         };
         match scheduler::ask(&question, logs, stop, &|rows| on_table([rows, &self.unjudged].concat())) {
             Ok(forecast) => self.forecast = forecast,
@@ -137,6 +129,24 @@ impl GivenCluster {
         }
         self.describe_forecast();
         Ok(())
+    }
+
+    /// Returns what the scheduler needs to know, unless the input lacks the list of nodes.
+    pub(super) fn question(&self) -> Option<SchedulerQuestion<'_>> {
+        // `check` adds a node of its own to a fragment that names only one.
+        let is_real = |member: &String| self.check.nodes.iter().any(|node| node.name == *member);
+        if self.members.is_empty() || !self.members.iter().all(is_real) {
+            return None;
+        }
+
+        let holders = self.check.nodes.iter().filter(|node| node.others_keep_quorum == Some(false));
+        Some(SchedulerQuestion {
+            system: &self.system.root,
+            cib: &self.cib,
+            members: self.members.iter().map(String::as_str).collect(),
+            quorum_holders: holders.map(|node| node.name.as_str()).collect(),
+            services: &self.services,
+        })
     }
 
     /// Returns the predicted table.
@@ -232,7 +242,7 @@ fn describe_assumed(assumed: Vec<attributes::AssumedAttribute>) -> (Option<Strin
             continue;
         };
         let what = format!(
-            "A constraint reads the node attribute {name}. The drill gave it a favourable value, but {doubt}."
+            "A constraint reads the node attribute {name}. fencelab assumes a favourable value, but {doubt}."
         );
         let advice = format!(
             "Check that something sets {name} on the nodes, and pass a CIB whose status section shows it."
@@ -245,7 +255,7 @@ fn describe_assumed(assumed: Vec<attributes::AssumedAttribute>) -> (Option<Strin
     }
 
     let sentence = format!(
-        "The input does not show the node {} {}, so the drill assumes a value with which the constraints let services run.",
+        "The input does not show the node {} {}, so fencelab assumes a value with which the constraints let services run.",
         if names.len() == 1 { "attribute" } else { "attributes" },
         join_with_and(&names)
     );

@@ -10,7 +10,9 @@ const DUMP: &str = "Timeout (watchdog) : 15\nTimeout (msgwait)  : 30\n";
 fn wiring_of(text: &str) -> ClusterWiring {
     let mut reader = InputReader::default();
     reader.add_stream("test", text.as_bytes()).unwrap();
-    read_wiring(reader.finish().unwrap(), &known_agent, None, &jiff::ZonedDateTime::now()).unwrap().0
+    read_wiring(reader.finish().unwrap(), &known_agent, Default::default(), &jiff::ZonedDateTime::now())
+        .unwrap()
+        .0
 }
 
 /// Returns the differences of a CIB with the nodes `a` and `b`, and without devices that can be emulated.

@@ -47,7 +47,11 @@ impl CheckFile {
         let width = usize::from(width());
         let rows = |line: &str| line.chars().count().div_ceil(width).max(1);
         let fits = |brevity: &Brevity| self.text(*brevity, tool).lines().map(rows).sum::<usize>() <= ROWS_MAX;
-        Brevity::ALL.into_iter().find(fits).unwrap_or(Brevity::Names)
+        Brevity::ALL
+            .into_iter()
+            .filter(|brevity| *brevity > Brevity::Whole)
+            .find(fits)
+            .unwrap_or(Brevity::Names)
     }
 
     pub(crate) fn text(&self, brevity: Brevity, tool: ClusterTool) -> String {

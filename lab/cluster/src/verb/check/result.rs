@@ -50,8 +50,9 @@ impl CheckResult<'_> {
         if report.plan.fixes.is_empty() || files.is_empty() || *probe || !report.fencings.is_empty() {
             return format!("To check again after a change: fencelab check{inputs}{options}");
         }
+        let script = script_name(files);
         format!(
-            "To try the plan, save its commands as fix.sh and run: fencelab check{inputs} fix.sh{options}"
+            "To try the plan, save its commands as {script} and run: fencelab check{inputs} {script}{options}"
         )
     }
 
@@ -65,6 +66,13 @@ impl CheckResult<'_> {
         options.extend(no_rehearsal.then_some(" --no-rehearsal"));
         options
     }
+}
+
+/// Returns a name for the plan's commands that no input has. The plan builds on the commands in the inputs.
+fn script_name(files: &[PathBuf]) -> String {
+    let is_free = |name: &String| files.iter().all(|path| !path.ends_with(name));
+    let numbered = (2..).map(|number| format!("fix{number}.sh"));
+    std::iter::once("fix.sh".to_owned()).chain(numbered).find(is_free).unwrap_or_default()
 }
 
 /// Returns a path as a further word of a command.
@@ -94,8 +102,9 @@ impl VerbResult for CheckResult<'_> {
     fn text(&self, conclusion: &Conclusion, pen: TermPainter) -> String {
         let brevity =
             if self.args.verbose { Brevity::Whole } else { self.file.brevity_for_screen(self.tool) };
-        let hint = (brevity != Brevity::Whole).then(|| "Add --verbose to see the whole report.".to_owned());
         let details = self.file.text(brevity, self.tool);
+        let is_shortened = details != self.file.text(Brevity::Whole, self.tool);
+        let hint = is_shortened.then(|| "Add --verbose to see the whole report.".to_owned());
         let conclusion = conclusion.clone().with_notes(hint);
         github::without_commands(conclusion.after(&details, terminal::width(), pen))
     }

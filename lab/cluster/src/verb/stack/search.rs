@@ -94,7 +94,7 @@ pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
     let RequestTally { requests, successes, deceived } = requests_seen;
     let figures = match args.part {
         SearchedPart::Fencing => format!(
-            "Of {requests} requests, {successes} succeeded, {deceived} of them because an agent lied."
+            "Of {requests} requests to fencelab-fenced, {successes} succeeded, {deceived} of them because an agent lied."
         ),
         SearchedPart::Quorum => format!("A partition became quorate {gains} times."),
         SearchedPart::Tickets | SearchedPart::Booth => format!("The ticket was granted {gains} times."),

@@ -203,7 +203,7 @@ fn a_failure_leads_the_report_of_a_sound_configuration() {
         [
             "Power-off of elm failed, and no later one succeeded.",
             "Why: The agent of vc did not finish in time, so Pacemaker killed it.",
-            "Do:  Ask the device with `fencelab check --probe`. If it answers, raise pcmk_off_timeout.",
+            "Do:  Ask the device with `fencelab check --probe`. If the device answers, raise pcmk_off_timeout.",
         ]
     );
 }

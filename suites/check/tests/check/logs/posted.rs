@@ -106,7 +106,7 @@ fn a_failure_without_a_cause_is_shown_with_the_other_evidence() {
         &[failure, "sbd[5]: error: mbox read failed in servant.\n"],
         "may be related: sbd cannot read",
     );
-    assert_why(&[&CLUSTER.replace("192.0.2.9", "192.0.2.9/24"), failure], "may be related");
+    assert_why(&[&CLUSTER.replace("192.0.2.9", "192.0.2.9/24"), failure], "The ip of vc has a prefix length");
     assert!(!report(&[CLUSTER, failure]).answer().why.contains("related"));
 }
 

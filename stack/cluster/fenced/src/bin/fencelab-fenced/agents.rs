@@ -85,8 +85,9 @@ async fn execute(program: &Path, run: &AgentRun, secrets: &[String]) -> io::Resu
     };
     group.release();
 
+    let device = run.device.as_ref().map(|id| format!(" of {id}")).unwrap_or_default();
     for line in mask_secrets(&errors, secrets).lines().filter(|line| !line.is_empty()) {
-        tracing::warn!("{} says: {}", run.agent, line.escape_debug());
+        tracing::warn!("{}{device} says: {}", run.agent, line.escape_debug());
     }
     // The names in a list must stay whole, even if a password is a part of one.
     let printed = match run.action {

@@ -7,6 +7,7 @@ mod cluster;
 mod daemon;
 mod file;
 mod inbox;
+mod log_line;
 mod refusal;
 mod secrets;
 mod source;
@@ -99,10 +100,9 @@ fn run(options: &DaemonArgs) -> Result<()> {
         _ => LevelFilter::TRACE,
     };
     let (flight, recorder) = FlightRecorder::start("fenced", 2 << 20).unzip();
-    tracing_subscriber::registry()
-        .with(recorder)
-        .with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(writer).with_filter(level))
-        .init();
+    let format = log_line::LogLineFormat::for_this_node();
+    let log = tracing_subscriber::fmt::layer().with_ansi(false).event_format(format).with_writer(writer);
+    tracing_subscriber::registry().with(recorder).with(log.with_filter(level)).init();
     daemon::run(options).inspect_err(|error| tracing::error!("{error:#}"))?;
     // The recording is kept only after a failure.
     if let Some(flight) = flight {
