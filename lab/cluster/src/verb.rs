@@ -4,5 +4,6 @@ pub mod blackbox;
 pub mod check;
 pub mod drill;
 pub mod ocf;
+mod programs;
 pub mod quorum;
 pub mod stack;

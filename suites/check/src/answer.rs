@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::{FindingRole, first_sentence, join_with_and};
 use crate::log::cause_in_words;
+use crate::report::usual_devices;
 use crate::{
     CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedCause, LoggedFencing, Severity,
 };
@@ -75,7 +76,7 @@ impl CheckReport {
         let cause = last_cause(failure);
         let mistake = match cause {
             Some(cause) => leading_mistake(cause),
-            None => failure.broken_device(&self.findings, &self.nodes),
+            None => failure.broken_device(&self.findings, &usual_devices(failure, &self.nodes)),
         };
         if let Some(mistake) = mistake {
             let logged = cause

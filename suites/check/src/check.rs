@@ -23,7 +23,8 @@ use crate::setup::ClusterSetup;
 use crate::simulation::FencingSimulator;
 use crate::taken_steps::TakenSteps;
 use crate::{
-    CheckInput, CheckReport, CheckVerdict, ClusterWiring, NodeReport, RepairPlan, detection, version,
+    CheckInput, CheckReport, CheckVerdict, ClusterWiring, FindingKind, NodeReport, RepairPlan, detection,
+    version,
 };
 
 /// The limits on the size of a cluster. The work grows with their product.
@@ -115,6 +116,34 @@ pub fn check_with(
     };
     report.add_logs(explanation);
     Ok(report)
+}
+
+/// Checks a configuration, and returns its wiring with the result.
+///
+/// # Errors
+/// As for [`check`].
+pub fn read_wiring(
+    input: CheckInput,
+    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
+    peers: CheckPeers<'_>,
+    now: &ZonedDateTime,
+) -> Result<(ClusterWiring, CheckReport), CheckError> {
+    let check = ConfigurationCheck::new(&input, find_agent, now)?;
+    let (mut wiring, mut report) = check.examine_with_wiring(peers)?;
+
+    let preview = check.preview(peers, &wiring);
+    let mut race = wiring.race.clone();
+    if let Some(race) = &mut race {
+        let mut with_race = report.clone();
+        if with_race.findings.iter().all(|finding| finding.kind != FindingKind::FenceRace) {
+            with_race.findings.push(race.finding.clone());
+        }
+        check.add_plan(&mut with_race, &preview);
+        race.plan = with_race.plan;
+    }
+    check.add_plan(&mut report, &preview);
+    wiring.race = race;
+    Ok((wiring, report))
 }
 
 /// The check of a configuration, which can be repeated on changed copies of its CIB.

@@ -1,18 +1,7 @@
 //! Turns the scheduler's forecast for the loss of each node into findings.
 
-use serde::{Deserialize, Serialize};
-
 use crate::scheduler::{LossForecast, OutageIntent, ServiceOutage};
-use crate::{CheckFinding, CheckReport, CheckVerdict, FindingKind, Severity};
-
-/// How far a check has found out whether the services fail over.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct FailoverReport {
-    /// The number of services that Pacemaker's scheduler was asked about.
-    pub services: usize,
-    /// The reason why the scheduler has given no answer for the whole cluster, as the words after "because".
-    pub obstacle: Option<String>,
-}
+use crate::{CheckFinding, CheckReport, CheckVerdict, FailoverReport, FindingKind, Severity};
 
 impl CheckReport {
     /// Adds the scheduler's answer. `gap` says why the input may not be the whole cluster.

@@ -39,8 +39,7 @@ mod wiring;
 pub use acceptance::{Acceptance, AcceptanceError};
 pub use agents::{DescribedAgent, MetadataOrigin, known_agent, printed_or_known};
 pub use answer::CheckAnswer;
-pub use check::{CheckError, CheckPeers, check, check_with};
-pub use failover::FailoverReport;
+pub use check::{CheckError, CheckPeers, check, check_with, read_wiring};
 pub use fencelab_cib::load::{AGENT_FOLDER, agent_program};
 pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::{ClusterTool, FixCommands};
@@ -56,13 +55,13 @@ pub use probe::{
     HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
-pub use repair_plan::{PlanEffect, RepairPlan};
+pub use repair_plan::{Disturbance, PlanEffect, RepairPlan};
 pub use report::{
-    AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
-    ProbeReport, ProbedPlug, RouteDevice,
+    AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FailoverReport, FencingRoute, NodeFenceability,
+    NodeReport, ProbeReport, ProbedPlug, RouteDevice,
 };
 pub use rules::is_present;
-pub use scheduler::{ClusterScheduler, Disturbance, LossForecast, OutageIntent, ServiceOutage};
+pub use scheduler::{ClusterScheduler, LossForecast, OutageIntent, ServiceOutage};
 pub use text::Brevity;
 pub use version::ReportedVersion;
-pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredRace, WiredRacer, WiredSbd, read_wiring};
+pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredRace, WiredRacer, WiredSbd};

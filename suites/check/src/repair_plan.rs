@@ -1,9 +1,11 @@
 //! The plan of a check, as it is printed and stored.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::finding::join_with_and;
-use crate::{ClusterTool, Disturbance, FixCommands};
+use crate::{ClusterTool, FixCommands};
 
 const NAMED_PLACEHOLDERS_MAX: usize = 3;
 
@@ -43,6 +45,30 @@ pub enum PlanEffect {
         /// Whether it knew the state of the cluster. Otherwise it has assumed that all is well.
         has_status: bool,
     },
+}
+
+/// An action of the scheduler that interrupts a service or fences a node.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Disturbance {
+    /// The scheduler's word in lower case, such as `stop`, `restart`, `move`, `demote` or `fence`.
+    pub action: String,
+    /// The service, or the node that is fenced.
+    pub subject: String,
+    /// Where the service runs, such as `n1` or `n1 -> n2`. For a node, it is the reason of the fencing.
+    pub detail: String,
+}
+
+impl Disturbance {
+    /// Returns whether something stays down or loses its power, and is not merely interrupted.
+    pub(crate) fn is_lasting(&self) -> bool {
+        ["fence", "stop"].contains(&self.action.as_str())
+    }
+}
+
+impl fmt::Display for Disturbance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} ({})", self.action, self.subject, self.detail)
+    }
 }
 
 impl PlanEffect {

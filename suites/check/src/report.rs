@@ -3,11 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::finding::join_with_and;
-use crate::log::LogExplanation;
+use crate::log::{LogExplanation, is_same_node};
 use crate::taken_steps::TakenSteps;
-use crate::{
-    CheckFinding, FailoverReport, FindingKind, LoggedFencing, RepairPlan, ReportedVersion, Severity,
-};
+use crate::{CheckFinding, FindingKind, LoggedFencing, RepairPlan, ReportedVersion, Severity};
 
 /// The result of a check. `{}` displays it as text.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -40,6 +38,15 @@ pub struct CheckReport {
     pub remarks: Vec<String>,
     #[serde(skip)]
     pub(crate) taken: TakenSteps,
+}
+
+/// How far a check has found out whether the services fail over.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct FailoverReport {
+    /// The number of services that Pacemaker's scheduler was asked about.
+    pub services: usize,
+    /// The reason why the scheduler has given no answer for the whole cluster, as the words after "because".
+    pub obstacle: Option<String>,
 }
 
 /// The conclusion of a check.
@@ -177,9 +184,32 @@ impl CheckReport {
         self.link_causes();
     }
 
+    fn drop_followed_advice(&mut self) {
+        let taken = &self.taken;
+        for fencing in &mut self.fencings {
+            for cause in fencing.trigger.iter_mut().chain(&mut fencing.causes) {
+                cause.advice = taken.open_advice(&cause.advice);
+            }
+            for gap in &mut fencing.gaps {
+                gap.advice =
+                    gap.advice.as_deref().map(|it| taken.open_advice(it)).filter(|it| !it.is_empty());
+            }
+        }
+        for finding in &mut self.findings {
+            let Some((problem, remedy)) = finding.split_reason() else { continue };
+            let remedy = taken.open_advice(remedy);
+            finding.reason = format!("{problem} {remedy}").trim_end().to_owned();
+            finding.remedy = (!remedy.is_empty()).then_some(remedy);
+        }
+        self.plan.decisions.iter_mut().for_each(|decision| *decision = taken.open_advice(decision));
+    }
+
     /// Links the causes in the logs to the findings that fit them.
     pub(crate) fn link_causes(&mut self) {
-        self.fencings.iter_mut().for_each(|fencing| fencing.link(&self.findings, &self.nodes));
+        for fencing in &mut self.fencings {
+            let devices = usual_devices(fencing, &self.nodes);
+            fencing.link(&self.findings, &devices);
+        }
     }
 
     /// Returns the decisions of the plan, unless the answer has already said all that there is to do.
@@ -224,6 +254,15 @@ impl CheckReport {
         }
         if counts.is_empty() { "no findings".to_owned() } else { counts.join(", ") }
     }
+}
+
+/// Returns the device that has failed, or else those that the configuration has for the target of a fencing.
+pub(crate) fn usual_devices(fencing: &LoggedFencing, nodes: &[NodeReport]) -> Vec<String> {
+    let is_target =
+        |node: &&NodeReport| fencing.target.as_ref().is_some_and(|it| is_same_node(&node.name, it));
+    let routes = nodes.iter().filter(is_target).flat_map(|node| &node.routes);
+    let configured = routes.flat_map(|route| &route.devices).map(|device| &device.id);
+    fencing.device.iter().chain(configured).cloned().collect()
 }
 
 impl NodeReport {

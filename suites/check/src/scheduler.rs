@@ -1,11 +1,8 @@
 //! The questions that a check puts to Pacemaker's scheduler. The crate `fencelab-drill` answers them.
 
-use std::fmt;
-
 use fencelab_cib::Element;
-use serde::{Deserialize, Serialize};
 
-use crate::{CheckReport, ClusterWiring};
+use crate::{CheckReport, ClusterWiring, Disturbance};
 
 /// Pacemaker's scheduler. Each error is the reason why it gives no answer, as the words after "because".
 pub trait ClusterScheduler {
@@ -52,28 +49,4 @@ pub enum OutageIntent {
     Unknown,
     /// The administrator's own permanent constraints bind the services.
     Intended,
-}
-
-/// An action of the scheduler that interrupts a service or fences a node.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Disturbance {
-    /// The scheduler's word in lower case, such as `stop`, `restart`, `move`, `demote` or `fence`.
-    pub action: String,
-    /// The service, or the node that is fenced.
-    pub subject: String,
-    /// Where the service runs, such as `n1` or `n1 -> n2`. For a node, it is the reason of the fencing.
-    pub detail: String,
-}
-
-impl Disturbance {
-    /// Returns whether something stays down or loses its power, and is not merely interrupted.
-    pub(crate) fn is_lasting(&self) -> bool {
-        ["fence", "stop"].contains(&self.action.as_str())
-    }
-}
-
-impl fmt::Display for Disturbance {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} ({})", self.action, self.subject, self.detail)
-    }
 }

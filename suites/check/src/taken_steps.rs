@@ -2,7 +2,6 @@
 
 use regex::regex;
 
-use crate::CheckReport;
 use crate::finding::first_sentence;
 use crate::log::is_same_node;
 
@@ -40,27 +39,5 @@ impl TakenSteps {
         }
         self.has_probed && asks_for_probe.is_match(sentence)
             || self.has_all_logs && asks_for_log.is_match(sentence)
-    }
-}
-
-impl CheckReport {
-    pub(crate) fn drop_followed_advice(&mut self) {
-        let taken = &self.taken;
-        for fencing in &mut self.fencings {
-            for cause in fencing.trigger.iter_mut().chain(&mut fencing.causes) {
-                cause.advice = taken.open_advice(&cause.advice);
-            }
-            for gap in &mut fencing.gaps {
-                gap.advice =
-                    gap.advice.as_deref().map(|it| taken.open_advice(it)).filter(|it| !it.is_empty());
-            }
-        }
-        for finding in &mut self.findings {
-            let Some((problem, remedy)) = finding.split_reason() else { continue };
-            let remedy = taken.open_advice(remedy);
-            finding.reason = format!("{problem} {remedy}").trim_end().to_owned();
-            finding.remedy = (!remedy.is_empty()).then_some(remedy);
-        }
-        self.plan.decisions.iter_mut().for_each(|decision| *decision = taken.open_advice(decision));
     }
 }

@@ -8,19 +8,16 @@ use std::collections::BTreeMap;
 use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
 use fencelab_fenced::cib::{ClusterOptions, DevicePlacement, FenceResource, RenamedOption};
-use jiff::ZonedDateTime;
 use regex::regex;
 
 pub use self::sbd::WiredSbd;
-use crate::agents::DescribedAgent;
-use crate::check::{CheckError, CheckPeers, ConfigurationCheck};
 use crate::input::has_unread;
 use crate::plugins::GluePlugin;
 use crate::rules::{RuleContext, wired_race};
 pub use crate::rules::{WiredRace, WiredRacer};
 use crate::sbd::{SbdAgent, SbdSetup, WATCHDOG_AGENT};
 use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence, plugin_hosts};
-use crate::{CheckInput, CheckReport, ClusterTool, FindingKind};
+use crate::{CheckInput, ClusterTool};
 
 /// The nodes and devices of a cluster. It holds secrets, so it cannot be printed.
 #[derive(Default)]
@@ -131,34 +128,6 @@ impl<'a> OutletClaim<'a> {
     fn is_bmc(&self) -> bool {
         self.candidate.hardware == HardwareKind::Bmc && self.candidate.reach == DeviceReach::Fixed
     }
-}
-
-/// Checks a configuration, and returns its wiring with the result.
-///
-/// # Errors
-/// As for [`check()`](crate::check()).
-pub fn read_wiring(
-    input: CheckInput,
-    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
-    peers: CheckPeers<'_>,
-    now: &ZonedDateTime,
-) -> Result<(ClusterWiring, CheckReport), CheckError> {
-    let check = ConfigurationCheck::new(&input, find_agent, now)?;
-    let (mut wiring, mut report) = check.examine_with_wiring(peers)?;
-
-    let preview = check.preview(peers, &wiring);
-    let mut race = wiring.race.clone();
-    if let Some(race) = &mut race {
-        let mut with_race = report.clone();
-        if with_race.findings.iter().all(|finding| finding.kind != FindingKind::FenceRace) {
-            with_race.findings.push(race.finding.clone());
-        }
-        check.add_plan(&mut with_race, &preview);
-        race.plan = with_race.plan;
-    }
-    check.add_plan(&mut report, &preview);
-    wiring.race = race;
-    Ok((wiring, report))
 }
 
 impl CheckInput {

@@ -24,7 +24,7 @@ use fencelab_drill::{
 
 use self::progress::DrillProgressBar;
 use super::check;
-use super::stack::programs::own_program;
+use super::programs::own_program;
 use crate::report::drill as pages;
 use crate::report::drill::result::{DrillResult, is_complete};
 

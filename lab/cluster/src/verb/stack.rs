@@ -2,12 +2,13 @@
 
 mod init;
 mod pacemaker;
-pub(super) mod programs;
 mod search;
 mod vqsim;
 
 use clap::{Args, Subcommand};
 use fencelab_common::exit::{ExitKind, VerbError};
+
+use super::programs;
 
 /// Options of `stack`.
 #[derive(Args, Debug)]

@@ -3,7 +3,7 @@
 use super::cause::{CauseKind, LoggedCause};
 use super::fencing::LoggedFencing;
 use super::header::is_same_node;
-use crate::{CheckFinding, FindingKind, NodeReport, Severity};
+use crate::{CheckFinding, FindingKind, Severity};
 
 /// What a mistake does to fencing, or what the logs show of it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -111,17 +111,16 @@ impl CauseKind {
 }
 
 impl LoggedFencing {
-    /// Gives each cause the findings that can lead to it.
-    pub(crate) fn link(&mut self, findings: &[CheckFinding], nodes: &[NodeReport]) {
+    /// Gives each cause the findings that can lead to it. `usual_devices` stand in if the logs name no device.
+    pub(crate) fn link(&mut self, findings: &[CheckFinding], usual_devices: &[String]) {
         let target = self.target.as_deref();
         if let Some(trigger) = &mut self.trigger {
             trigger.findings =
                 findings.iter().filter(|it| has_same_harm(it, trigger, target)).cloned().collect();
         }
 
-        let usual_devices = self.devices_to_try(nodes);
         for cause in &mut self.causes {
-            let ran = if cause.devices.is_empty() { &usual_devices } else { &cause.devices };
+            let ran = if cause.devices.is_empty() { usual_devices } else { &cause.devices[..] };
             let fits = |finding: &&CheckFinding| {
                 cause.kind.is_failed_run() && breaks_one_of(finding, ran, target)
                     || has_same_harm(finding, cause, target)
@@ -134,19 +133,9 @@ impl LoggedFencing {
     pub(crate) fn broken_device<'a>(
         &self,
         findings: &'a [CheckFinding],
-        nodes: &[NodeReport],
+        usual_devices: &[String],
     ) -> Option<&'a CheckFinding> {
-        let devices = self.devices_to_try(nodes);
-        findings.iter().find(|it| it.is_mistake() && breaks_one_of(it, &devices, self.target.as_deref()))
-    }
-
-    /// Returns the device that has failed, or else those that the configuration has for the target.
-    pub(crate) fn devices_to_try(&self, nodes: &[NodeReport]) -> Vec<String> {
-        let is_target =
-            |node: &&NodeReport| self.target.as_ref().is_some_and(|it| is_same_node(&node.name, it));
-        let routes = nodes.iter().filter(is_target).flat_map(|node| &node.routes);
-        let configured = routes.flat_map(|route| &route.devices).map(|device| &device.id);
-        self.device.iter().chain(configured).cloned().collect()
+        findings.iter().find(|it| it.is_mistake() && breaks_one_of(it, usual_devices, self.target.as_deref()))
     }
 }
 

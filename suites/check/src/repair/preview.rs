@@ -7,8 +7,8 @@ use fencelab_fenced::cib::RenamedOption;
 
 use crate::fix::ConfigChange;
 use crate::input::apply_changes;
-use crate::scheduler::{ClusterScheduler, Disturbance};
-use crate::{CheckReport, ClusterWiring};
+use crate::scheduler::ClusterScheduler;
+use crate::{CheckReport, ClusterWiring, Disturbance};
 
 /// The agents that unfence even if their devices do not say so.
 const UNFENCING_AGENTS: [&str; 2] = ["fence_mpath", "fence_scsi"];

@@ -11,9 +11,9 @@ use fencelab_common::{output, scratch, signals};
 use fencelab_corpus::CorpusArgs;
 use fencelab_drill::{DrillError, DrillSetup, stack_suite};
 
-use super::programs;
 use crate::verb::drill;
 use crate::verb::drill::drill_failure;
+use crate::verb::programs;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 /// A node that is back before the result of its fencing would hear that result, and stop.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 
 /// Returns the path of another of our programs, which is installed beside this one.
-pub(crate) fn own_program(name: &str) -> Result<PathBuf, VerbError> {
+pub(super) fn own_program(name: &str) -> Result<PathBuf, VerbError> {
     let path = this_program()?.with_file_name(name);
     if !is_in_checkout() {
         if path.is_file() {
