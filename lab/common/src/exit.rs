@@ -3,8 +3,6 @@
 
 use std::fmt;
 
-use crate::terminal;
-
 /// The way in which a run of `fencelab` ended, which decides its exit code.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum ExitKind {
@@ -93,32 +91,6 @@ impl VerbError {
     pub fn new(exit: ExitKind, words: impl fmt::Display) -> Self {
         Self { exit, error: anyhow::anyhow!("{words}") }
     }
-
-    /// Prints the error on standard error, and returns its exit code.
-    pub fn print(self) -> ExitKind {
-        eprintln!("fencelab: {}", describe_error(&self.error));
-        self.exit
-    }
-}
-
-/// Describes an error with its causes, and leaves out each cause that the text already contains. Control
-/// characters are escaped, because file names and the output of devices may be part of it.
-fn describe_error(error: &anyhow::Error) -> String {
-    let mut words = error.to_string();
-    for cause in error.chain().skip(1).map(ToString::to_string) {
-        if !words.contains(&cause) {
-            words += &format!(": {cause}");
-        }
-    }
-    terminal::harmless_lines(&terminal::with_given_paths(without_numbers(&words)))
-}
-
-/// Removes the numbers of system errors, such as ` (os error 2)`.
-fn without_numbers(words: &str) -> String {
-    const NUMBER: &str = " (os error ";
-    let mut parts = words.split(NUMBER);
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |text, part| text + part.split_once(')').map_or(part, |(_, rest)| rest))
 }
 
 /// An extension of `Result` that attaches an exit code to its error.
@@ -136,15 +108,6 @@ impl<T, E: Into<anyhow::Error>> OrExit<T> for Result<T, E> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_cause_is_reported_once_and_stays_text() {
-        let error = anyhow::anyhow!("no such file")
-            .context("cannot read \x1b[2J: no such file")
-            .context("cannot start");
-        assert_eq!(without_numbers("a: gone (os error 2); b (os error 13)"), "a: gone; b");
-        assert_eq!(describe_error(&error), "cannot start: cannot read \\u{1b}[2J: no such file");
-    }
 
     #[test]
     fn the_documented_table_is_this_one() {

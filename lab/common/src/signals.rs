@@ -127,6 +127,16 @@ pub fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), VerbError
     Ok(())
 }
 
+/// Has the kernel kill this process when its parent ends, however that ends.
+pub fn end_with_parent(parent: u32) -> Result<(), VerbError> {
+    nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGKILL).or_exit(ExitKind::System)?;
+    // The kernel does nothing for a parent that has ended already.
+    if std::os::unix::process::parent_id() != parent {
+        std::process::exit(INTERRUPTED);
+    }
+    Ok(())
+}
+
 /// Returns a runtime for sockets and signals. It has one thread, because handling a datagram costs less than
 /// waking another thread for it.
 pub fn runtime() -> Result<tokio::runtime::Runtime, VerbError> {

@@ -10,6 +10,7 @@ use anyhow::anyhow;
 use clap::Args;
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_common::scratch::ScratchFolder;
+use fencelab_common::signals;
 use fencelab_common::terminal::print_notice;
 use fencelab_devices::ConsoleCarrier;
 use fencelab_devices::spec::PLUG_LIMIT;
@@ -67,6 +68,15 @@ pub struct LearnArgs {
     /// With --agent, also show differences that cannot mislead an agent, such as a different uptime.
     #[arg(long, requires = "agent")]
     verbose: bool,
+    /// Pass this environment variable to the agent, for example `PYTHONPATH`.
+    #[arg(long, hide = true, value_name = "NAME")]
+    keep_variable: Vec<String>,
+    /// The agent is suspected of switching another plug, even if the recordings do not say so.
+    #[arg(long, hide = true)]
+    may_switch_others: bool,
+    /// Exit when the parent process with this id exits.
+    #[arg(long, hide = true, value_name = "PID")]
+    parent: Option<u32>,
     #[command(flatten)]
     network: NetworkArgs,
 }
@@ -90,6 +100,9 @@ fn plug_range(text: &str) -> Result<PlugNames, String> {
 }
 
 pub fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
+    if let Some(parent) = args.parent {
+        signals::end_with_parent(parent)?;
+    }
     if !args.force && learn::holds_device(&args.output) {
         let folder = args.output.display();
         let words = format!(
@@ -97,6 +110,11 @@ pub fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
                 or add --force to replace the device"
         );
         return Err(VerbError::new(ExitKind::Refused, words));
+    }
+    let mut named: Vec<NamedTranscript> =
+        args.files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
+    for hint in sort(&mut named) {
+        print_notice(hint);
     }
     let vendor = args.vendor.clone();
     let model = args.model.clone();
@@ -107,46 +125,18 @@ pub fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     let options = LearnOptions { vendor, model, firmware, plugs, ..LearnOptions::default() };
 
     args.network.apply();
-    learn_draft(LearnTask {
-        files: &args.files,
-        output: &args.output,
-        options,
-        agent: args.agent.as_deref().map(|agent| (agent, agent_variables())),
-        verbose: args.verbose,
-        may_switch_others: false,
-    })
-}
-
-/// The work of `learn`, which `new` also needs.
-pub(super) struct LearnTask<'a> {
-    pub(super) files: &'a [PathBuf],
-    pub(super) output: &'a Path,
-    pub(super) options: LearnOptions,
-    /// The recorded agent, with its environment.
-    pub(super) agent: Option<(&'a Path, AgentVariables)>,
-    pub(super) verbose: bool,
-    /// Whether the agent is suspected of switching another plug, even if the recordings do not say so.
-    pub(super) may_switch_others: bool,
-}
-
-/// Learns a draft, replaces the device in the folder by it, and prints how well it fits.
-///
-/// With an agent, this removes the program's temporary folder, so no sandbox can be used afterwards.
-pub(super) fn learn_draft(task: LearnTask<'_>) -> Result<ExitKind, VerbError> {
-    let LearnTask { files, output, options, agent, verbose, may_switch_others } = task;
-    let mut named: Vec<NamedTranscript> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
-    for hint in sort(&mut named) {
-        print_notice(hint);
-    }
-
-    let is_brief = agent.is_some() && !verbose;
-    let evidence = if may_switch_others { Cow::Owned(with_suspicion(&named)) } else { Cow::Borrowed(&named) };
-    let chosen = match agent {
-        Some((agent, variables)) => {
+    let evidence =
+        if args.may_switch_others { Cow::Owned(with_suspicion(&named)) } else { Cow::Borrowed(&named) };
+    let chosen = match &args.agent {
+        Some(agent) => {
             let agent = find_agent(agent)?;
             let _scratch = ScratchFolder::start();
             with_elapsed_time("learning", describe_trials(&named), || {
-                choose_draft(&evidence, &options, DraftClient::Agent(&agent, variables))
+                choose_draft(
+                    &evidence,
+                    &options,
+                    DraftClient::Agent(&agent, agent_variables(&args.keep_variable)),
+                )
             })
         }
         None => choose_draft(&evidence, &options, DraftClient::Unknown),
@@ -154,15 +144,16 @@ pub(super) fn learn_draft(task: LearnTask<'_>) -> Result<ExitKind, VerbError> {
     let ChosenDraft { learned, kind } =
         chosen.map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, &named)))?;
     learned
-        .replace(output, &named)
-        .map_err(|error| anyhow!("cannot write {}: {error}", output.display()))
+        .replace(&args.output, &named)
+        .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
         .or_exit(ExitKind::System)?;
 
+    let is_brief = args.agent.is_some() && !args.verbose;
     match kind {
-        DraftKind::Unproved => report(output, &learned, is_brief),
-        DraftKind::Refuted(flaw) => report_refuted(output, &learned, &flaw, is_brief),
+        DraftKind::Unproved => report(&args.output, &learned, is_brief),
+        DraftKind::Refuted(flaw) => report_refuted(&args.output, &learned, &flaw, is_brief),
         DraftKind::Template | DraftKind::Replay | DraftKind::UnprovedReplay { .. } => {
-            report_ready(output, &learned, &kind, is_brief)
+            report_ready(&args.output, &learned, &kind, is_brief)
         }
     }
 }
@@ -177,11 +168,12 @@ fn with_suspicion(recordings: &[NamedTranscript]) -> Vec<NamedTranscript> {
     marked
 }
 
-/// Returns `PYTHONPATH`, without which many agents do not start.
-pub(super) fn agent_variables() -> AgentVariables {
+pub(super) fn agent_variables(names: &[String]) -> AgentVariables {
     let mut variables = AgentVariables::default();
-    if let Ok(folders) = std::env::var("PYTHONPATH") {
-        variables.set_hidden("PYTHONPATH", &folders);
+    for name in names.iter().map(String::as_str).chain(["PYTHONPATH"]) {
+        if let Ok(value) = std::env::var(name) {
+            variables.set_hidden(name, &value);
+        }
     }
     variables
 }

@@ -97,7 +97,7 @@ pub(super) fn recorded_agent(sources: &[SourceRecording]) -> Option<String> {
 
 /// Chooses the draft as `learn` does. With an agent, it fails unless that agent works on the draft.
 pub(super) fn choose(named: &[NamedTranscript], agent: Option<&Path>) -> Result<ChosenDraft, VerbError> {
-    let client = agent.map_or(DraftClient::Unknown, |agent| DraftClient::Agent(agent, agent_variables()));
+    let client = agent.map_or(DraftClient::Unknown, |agent| DraftClient::Agent(agent, agent_variables(&[])));
     let chosen = choose_draft(named, &LearnOptions::default(), client)
         .map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, named)))?;
 

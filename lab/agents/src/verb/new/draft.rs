@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
 use fencelab_devices::DeviceSpec;
-use fencelab_learn::LearnOptions;
 use fencelab_new::agent::RealAgent;
 use fencelab_new::folder::DraftFolder;
 use fencelab_suites::TRUST_VARIABLE;
@@ -19,7 +18,6 @@ use super::args::NewArgs;
 use super::failure::verb_error;
 use crate::transcript_file;
 use crate::unknown_values::print_questions;
-use crate::verb::learn::{LearnTask, learn_draft};
 
 /// Learns the draft, unless the user has edited it and nothing new was recorded.
 pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
@@ -43,19 +41,21 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
 
     check_answers(folder)?;
     eprintln!("\nLearning the draft:");
+    // Only a new process hides the sockets that the real calls have left, such as a shared SSH connection to the device.
+    let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
+    learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings().map_err(verb_error)?);
+    learn.arg("--parent").arg(std::process::id().to_string());
+    learn.arg("--agent").arg(&agent.program).envs(args.test.variables());
     // The stored call is the one that the user has just given.
-    fencelab_suites::trust_stored_calls();
-    let learned = learn_draft(LearnTask {
-        files: &Vec::from_iter(folder.recordings().map_err(verb_error)?),
-        output: &folder.path,
-        options: LearnOptions::default(),
-        agent: Some((&agent.program, args.test.agent_variables())),
-        verbose: args.test.words.iter().any(|word| word == "--verbose"),
-        may_switch_others: !folder.notes.surplus.is_empty(),
-    });
-    let exit = learned.unwrap_or_else(VerbError::print);
+    learn.env(TRUST_VARIABLE, "1");
+    learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
+    learn.args(args.test.network.words()).args(args.test.words.iter().filter(|word| *word == "--verbose"));
+    if !folder.notes.surplus.is_empty() {
+        learn.arg("--may-switch-others");
+    }
+    let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
     folder.note_learnt().map_err(verb_error)?;
-    if exit == ExitKind::Success {
+    if status.success() {
         return Ok(());
     }
 
