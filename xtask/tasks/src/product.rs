@@ -1,4 +1,4 @@
-//! `cargo xtask test PRODUCT`: all tests of one product, with its peers.
+//! `cargo xtask test PRODUCT`: the tests of one product that CI runs, with its peers.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -54,7 +54,7 @@ impl VirshHost {
             fs::write(folder.join(name), "running\n").expect("a machine");
         }
         let environment = format!(
-            "SetEnv PATH={}:/usr/bin:/bin FENCELAB_MACHINES={} LANG=de_DE.UTF-8",
+            "SetEnv PATH={0}:/usr/bin:/bin FENCELAB_MACHINES={1} HOME={1} LANG=de_DE.UTF-8",
             programs.display(),
             folder.display()
         );
