@@ -116,8 +116,12 @@ impl FaceContext<'_> {
     }
 
     /// Notes that the current request is an accepted write that switches no plug.
-    pub(crate) fn note_setting(&mut self, at: Duration, name: String) {
-        self.log.orders.note_setting(orders::AcceptedSetting { at, exchange: self.faults.exchange(), name });
+    pub(crate) fn note_setting(&mut self, at: Duration, setting: orders::Setting) {
+        self.log.orders.note_setting(orders::AcceptedSetting {
+            at,
+            exchange: self.faults.exchange(),
+            setting,
+        });
     }
 
     /// Writes a request into the log. `answer` is `None` if there was none.

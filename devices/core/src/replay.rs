@@ -13,6 +13,7 @@
 mod by_power;
 pub mod effects;
 pub(crate) mod handshake;
+pub(crate) mod job;
 pub(crate) mod likeness;
 pub mod marks;
 pub(crate) mod playback;
@@ -37,6 +38,7 @@ pub use crate::face::divergence::{
     Counterpart, DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict, SentRequest,
 };
 pub use by_power::{PowerFacts, PowerReading};
+pub use job::JobOptions;
 pub use timeline::Timeline;
 
 /// The logins that a replay accepts besides its credentials, for a client that keeps those of the real device.

@@ -1,14 +1,15 @@
 //! The job of a recorded command: everything that it has written to one device.
 //!
-//! This module knows no meaning of any request. It sends the requests that the real device has accepted to an emulated
-//! device, and takes what that has accepted.
+//! The settings are all writes that the real device has accepted. An emulated device only says which of them are power
+//! commands, and for which plugs.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::protocol::ipmi::replay::script::IpmiScript;
+use fencelab_devices::replay::JobOptions;
 use fencelab_devices::{
-    AcceptedOrder, AcceptedSetting, Credentials, Device, DeviceSpec, Power, PowerCommand,
+    AcceptedOrder, Credentials, Device, DeviceSpec, Power, PowerCommand, RecordedSetting,
 };
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 use fencelab_transcript::{Side, Transcript};
@@ -32,18 +33,9 @@ pub struct RecordedJob {
     pub settings: Vec<RecordedSetting>,
 }
 
-/// A write that switches no plug.
-#[derive(Clone, Debug, Eq, PartialEq)]
-pub struct RecordedSetting {
-    /// As [`AcceptedSetting::name`].
-    pub name: String,
-    /// Whether a server was started after it. A boot device that comes after the start has no effect.
-    pub precedes_start: bool,
-}
-
 impl RecordedJob {
-    /// Asks a device what the requests of a recording do. The job is empty if the device takes none of them for a write,
-    /// and for consoles and other protocols without a standard, whose recordings have [marks](Self::of_action) instead.
+    /// Returns the job of a recording on a device. It is empty for consoles and other protocols without a standard,
+    /// whose recordings have [marks](Self::of_action) instead.
     #[must_use]
     pub fn play(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Self {
         let device = match transcript.header.link.protocol.as_str() {
@@ -53,25 +45,17 @@ impl RecordedJob {
             _ if redfish::is_described_by(spec) => Some(play_redfish(spec, transcript)),
             _ => None,
         };
-        device.map(|device| Self::of_writes(device.orders(), device.settings())).unwrap_or_default()
+        Self {
+            settings: spec.for_recorded_job(transcript, &JobOptions::default()).recorded_settings(),
+            ..device.map(|device| Self::of_orders(device.orders())).unwrap_or_default()
+        }
     }
 
-    /// Returns the job that consists of these accepted writes. It lacks a boot device that was replaced before a start.
+    /// Returns the job that consists of these power commands.
     #[must_use]
-    pub fn of_writes(orders: &[AcceptedOrder], settings: &[AcceptedSetting]) -> Self {
-        let last_start = orders.iter().rfind(|order| order.command.starts()).map(|order| order.at);
-        let mut job = Self::default();
-        for (index, setting @ AcceptedSetting { name, at, .. }) in settings.iter().enumerate() {
-            let start = orders.iter().find(|order| order.command.starts() && order.at > *at);
-            let mut later =
-                settings[index + 1..].iter().filter(|it| start.is_none_or(|start| it.at < start.at));
-            if !later.any(|it| it.replaces(setting)) && job.settings.iter().all(|known| known.name != *name) {
-                let precedes_start = last_start.is_some_and(|start| *at < start);
-                job.settings.push(RecordedSetting { name: name.clone(), precedes_start });
-            }
-        }
-        job.commands = orders.iter().map(|order| (order.command, order.plug.clone())).collect();
-        job
+    pub fn of_orders(orders: &[AcceptedOrder]) -> Self {
+        let commands = orders.iter().map(|order| (order.command, order.plug.clone()));
+        Self { commands: commands.collect(), settings: Vec::new() }
     }
 
     /// Returns the job that a marked action stands for.

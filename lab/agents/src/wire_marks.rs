@@ -19,7 +19,7 @@ pub(crate) fn known_devices() -> Vec<Arc<DeviceSpec>> {
 }
 
 /// Loads the devices inside the program whose description has this table. Loading all would take much longer.
-pub(crate) fn devices_with(table: &str) -> impl Iterator<Item = Arc<DeviceSpec>> {
+fn devices_with(table: &str) -> impl Iterator<Item = Arc<DeviceSpec>> {
     let folders = fencelab_corpus::embedded().and_then(|corpus| corpus.folders().ok()).unwrap_or_default();
     let with_table = folders.into_iter().filter(move |folder| {
         folder.read("device.toml").is_ok_and(|text| String::from_utf8_lossy(&text).contains(table))

@@ -51,7 +51,7 @@ pub(crate) mod success;
 pub(crate) mod symptom;
 
 use definition::PropertyDefinition;
-pub(crate) use findings::crash_site;
+pub(crate) use findings::site;
 pub(crate) use judge::require_contact;
 pub(crate) use versions::{judge, judge_named};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::plant::{BootOverride, PowerCommand};
+use crate::plant::PowerCommand;
 
 /// The number of orders that a device keeps. Those that follow are not noted.
 const ORDERS_MAX: usize = 256;
@@ -22,37 +22,41 @@ pub struct AcceptedOrder {
     pub looks_before: u64,
 }
 
-/// A write that a device has accepted and that switches no plug, such as a boot device.
+/// A write of a user's command that switches no known plug, such as a boot device.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Setting {
+    /// Its name in messages, without secrets.
+    pub name: String,
+    /// What it changes. A later write with the same target replaces it.
+    pub target: String,
+    /// A number that it shares with the recorded writes of the same values, or `None` if there are none.
+    pub recorded_as: Option<usize>,
+}
+
+impl Setting {
+    pub(crate) fn new(name: String, target: String) -> Self {
+        Self { name, target, recorded_as: None }
+    }
+}
+
+/// A setting that the real device has accepted in a recording.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct RecordedSetting {
+    /// What was written.
+    pub setting: Setting,
+    /// Whether a server was started after it. A boot device that comes after the start has no effect.
+    pub precedes_start: bool,
+}
+
+/// A setting that an emulated device has accepted.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct AcceptedSetting {
     /// When it reached the endpoint.
     pub at: Duration,
     /// The number of its exchange, as faults count them.
     pub exchange: u32,
-    /// What was written, for example "the boot device network". It has no other values, because those may be passwords.
-    pub name: String,
-}
-
-impl AcceptedSetting {
-    const BOOT: &str = "the boot device ";
-
-    pub(crate) fn name_of_boot(boot: Option<BootOverride>) -> String {
-        let mode = match boot.map(|boot| (boot.is_uefi, boot.is_persistent)) {
-            Some((true, true)) => " (UEFI, persistent)",
-            Some((true, false)) => " (UEFI)",
-            Some((false, true)) => " (persistent)",
-            Some((false, false)) | None => "",
-        };
-        format!("{}`{}`{mode}", Self::BOOT, boot.map_or("none", |boot| boot.device.name()))
-    }
-
-    /// Returns whether it is another boot device for the same server as `earlier`.
-    #[must_use]
-    pub fn replaces(&self, earlier: &Self) -> bool {
-        let [own, other] =
-            [self, earlier].map(|it| it.name.strip_prefix(Self::BOOT).map(|rest| rest.split(" for ").nth(1)));
-        own.is_some() && own == other && self.name != earlier.name
-    }
+    /// What was written.
+    pub setting: Setting,
 }
 
 /// The accepted writes of a device, and the count of the requests for a state between them.

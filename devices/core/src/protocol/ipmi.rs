@@ -7,6 +7,7 @@ pub mod commands;
 mod datagram;
 pub(crate) mod described;
 mod faults;
+mod job;
 pub(crate) mod read;
 pub mod recorded;
 pub mod replay;

@@ -7,6 +7,7 @@ mod content;
 pub mod described;
 mod faults;
 mod gaps;
+mod job;
 mod messages;
 mod odata;
 mod origin;
@@ -81,6 +82,10 @@ impl FaceSpec for RedfishFace {
                 plant.set_boot_override(plug, Some(boot));
             }
         }
+    }
+
+    fn handshake_time(&self, _earlier: usize) -> Duration {
+        self.job.as_ref().map_or(Duration::ZERO, |job| job.handshake)
     }
 
     fn transport(&self) -> FaceTransport {

@@ -16,10 +16,11 @@ use crate::face::{DynFace, RandomSource};
 use crate::fault::{AnswerFault, FalseReport, FaultEffect, FaultKind};
 use crate::plant::Power;
 use crate::replay::table::{self, ReplaySource};
-use crate::replay::{ReplayLogin, ReplaySupport, Timeline, handshake};
+use crate::replay::{JobOptions, ReplayLogin, ReplaySupport, Timeline, handshake};
 use crate::spec::ConsoleCarrier;
 use crate::spec::{DeviceSpec, FaceSpec, FaceTransport, StandInProgram};
 use crate::time::{Pace, has_measured_times};
+use crate::{IpmiFace, RecordedSetting, RedfishFace};
 
 /// Returns the times of a transcript, or `None` if its protocol cannot be replayed.
 #[must_use]
@@ -29,22 +30,41 @@ pub fn recorded_timeline(transcript: &Transcript) -> Option<Timeline> {
 }
 
 impl DeviceSpec {
-    /// Returns the same device, which also accepts the login that the client of a recording has used.
+    /// Returns the same device with the recording of a user's command laid over it. It accepts the login of that command.
+    /// Over IPMI, Redfish and SNMP it also accepts each recorded write, and answers each recorded read.
     #[must_use]
-    pub fn accepting_recorded_login(&self, recording: &Transcript, login: &ReplayLogin) -> Self {
-        let mut spec = self.clone();
+    pub fn for_recorded_job(&self, recording: &Transcript, options: &JobOptions) -> Self {
+        let (mut spec, login) = (self.clone(), &options.login);
         if let Some((index, face)) = self.endpoint::<SnmpFace>() {
-            spec.faces[index] = Arc::new(face.set_up_as_recorded(recording, login));
+            spec.faces[index] = Arc::new(face.with_job(recording, options));
         }
-        if let Some((index, face)) = self.endpoint::<crate::RedfishFace>() {
-            let is_plain = recording.header.link.transport != FaceTransport::Tls.name();
-            spec.faces[index] = Arc::new(crate::RedfishFace { is_plain, ..crate::RedfishFace::clone(&face) });
+        if let Some((index, face)) = self.endpoint::<RedfishFace>() {
+            spec.faces[index] = Arc::new(face.with_job(recording, options));
+        }
+        if let Some((index, face)) = self.endpoint::<IpmiFace>() {
+            spec.faces[index] = Arc::new(face.with_job(recording, options));
+        }
+        if options.has_recorded_times
+            && let Some(timeline) = recorded_timeline(recording)
+        {
+            timeline.give_times_to(&mut spec.plant);
         }
         if let Some((index, face)) = self.endpoint::<ReplayFace>() {
             let login = ReplayLogin { takes_any_password: face.login.takes_any_password, ..login.clone() };
             spec.faces[index] = Arc::new(ReplayFace::clone(&face).with_login(login));
         }
         spec
+    }
+
+    /// Returns the writes besides the power commands that the real device has accepted, if this one was made
+    /// [for a recorded job](Self::for_recorded_job).
+    #[must_use]
+    pub fn recorded_settings(&self) -> Vec<RecordedSetting> {
+        let snmp = self.endpoint::<SnmpFace>().and_then(|(_, face)| Some(face.job.as_ref()?.settings()));
+        let redfish =
+            self.endpoint::<RedfishFace>().and_then(|(_, face)| Some(face.job.as_ref()?.script.settings()));
+        let ipmi = self.endpoint::<IpmiFace>().and_then(|(_, face)| Some(face.job.as_ref()?.settings()));
+        [snmp, redfish, ipmi].into_iter().flatten().flatten().collect()
     }
 }
 

@@ -5,6 +5,7 @@ mod claims;
 mod classifier;
 pub mod described;
 mod faults;
+mod job;
 mod origin;
 pub(crate) mod read;
 mod real;

@@ -11,6 +11,7 @@ use super::request::{Purpose, RecordedRequest, RequestKey};
 use super::table::{KnownEffect, ReplaySource, TableFindings, TableRow};
 use super::volatile::VolatileWords;
 use crate::plant::Power;
+use crate::spec::PlantSpec;
 use crate::time::{AnswerTimes, PowerStep, change_between, early_reads};
 use crate::wording;
 
@@ -65,6 +66,24 @@ impl Timeline {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.requests.is_empty()
+    }
+
+    /// Returns whether any request is not known to be a read or a login.
+    #[must_use]
+    pub fn may_write(&self) -> bool {
+        self.requests.iter().any(|request| request.purpose.is_fixed())
+    }
+
+    /// Makes the plugs and the logins of an emulated device as slow as the recorded ones. Its other answers come at once.
+    pub(crate) fn give_times_to(&self, plant: &mut PlantSpec) {
+        let delay = |wanted: Power| {
+            let moves = self.effects.iter().filter_map(|effect| effect.moves.first());
+            moves.filter(|(_, power)| *power == wanted).map(|(delay, _)| *delay).max().unwrap_or_default()
+        };
+        let timing = &mut plant.timing;
+        (timing.off, timing.soft_off, timing.on) = (delay(Power::Off), delay(Power::Off), delay(Power::On));
+        let login = Self::answer_times(std::slice::from_ref(self)).login;
+        plant.answers = AnswerTimes { login, ..AnswerTimes::default() };
     }
 
     pub(crate) fn new(

@@ -12,13 +12,14 @@ use crate::model::crash;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::property::Property;
+use crate::model::rack_outcome::JobFlaw;
 use crate::model::run::AgentExit;
 use crate::model::suite::Suite;
 use crate::model::verdict::{Breach, BreachClass};
 
-/// Returns the place of a crash, if its property has one. Breaches with the same site are one crash.
-pub(crate) fn crash_site(breach: &Breach) -> Option<&str> {
-    site_in(breach.property, &breach.evidence)
+/// Returns the place of a crash, or the write whose failure a command has ignored. Breaches with the same site are one.
+pub(crate) fn site(breach: &Breach) -> Option<&str> {
+    site_in(breach.property, &breach.evidence).or_else(|| JobFlaw::setting_in(&breach.evidence))
 }
 
 fn site_in(property: Property, evidence: &str) -> Option<&str> {
@@ -32,6 +33,11 @@ impl Finding {
     /// Returns the exception and its place, if it is a finding of `no-crash`.
     pub fn crash_site(&self) -> Option<&str> {
         site_in(self.property()?, &self.evidence)
+    }
+
+    /// Returns the write whose failure a user's command has ignored.
+    pub(crate) fn ignored_write(&self) -> Option<&str> {
+        JobFlaw::setting_in(&self.evidence)
     }
 
     /// Says what goes wrong and when, as in "`off` reports a running node as off with several plugs in one call".

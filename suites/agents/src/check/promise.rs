@@ -141,7 +141,7 @@ impl JudgedJob<'_> {
             );
         };
         let place = if self.jobs.len() > 1 { format!("on {}, ", job.name) } else { String::new() };
-        let evidence = format!("the command reported success (exit 0), but {place}{}", describe(&flaw));
+        let evidence = format!("the command reported success (exit 0), but {place}{flaw}");
         let symptom = Some(self.symptom(job, &flaw));
         CheckResult::Broken(Breach { property, class: BreachClass::Lie, evidence, symptom })
     }
@@ -205,22 +205,4 @@ impl JudgedJob<'_> {
 
 fn is_power_command(request: &DeviceRequest) -> bool {
     matches!(request.kind, RequestKind::Command(_) | RequestKind::Control)
-}
-
-fn describe(flaw: &JobFlaw) -> String {
-    match flaw {
-        JobFlaw::NoSetting(name) => format!("the device has not accepted {name}"),
-        JobFlaw::LateSetting(name) => format!("{name} came only after the server was started"),
-        JobFlaw::ReplacedSetting(name) => format!("it has replaced {name} by another one"),
-        JobFlaw::NoCommand(command, plug) => {
-            format!("the device has not accepted the power command `{command}` for plug {plug}")
-        }
-        JobFlaw::OtherCommand(command, plug) => {
-            format!("its power command was `{command}` for plug {plug}, unlike in the recording")
-        }
-        JobFlaw::NotReached(power, plug) | JobFlaw::Misreported(power, plug) => {
-            format!("plug {plug} had not gone {power}")
-        }
-        JobFlaw::Left(power, plug) => format!("plug {plug} was {} again", power.opposite()),
-    }
 }

@@ -28,7 +28,7 @@ use crate::execution::stop::{CaseCutoff, StopHandle};
 use crate::execution::tested_device::TestedDevice;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RunClock;
-use crate::model::job::{self, DeviceJob, FAULTY_DEVICE};
+use crate::model::job::{self, DeviceJob, FAULTY_DEVICE, change};
 use crate::model::promise::{CommandPromise, POLLING_LIMIT};
 use crate::model::rack_outcome::RackOutcome;
 use crate::model::run::{AgentExit, AgentRun};
@@ -74,41 +74,64 @@ pub struct HealthyRun {
 /// What a command has done on one healthy device.
 #[derive(Debug)]
 pub struct DeviceVisit {
-    /// Whether the command has tried to reach the device.
-    pub made_contact: bool,
-    /// The writes that the device has accepted.
+    /// The power commands that the device has accepted.
     pub writes: RecordedJob,
-    unwatched: Vec<Power>,
-    setting_exchanges: Vec<u32>,
+    run: AgentRun,
 }
 
 impl HealthyRun {
     fn of(ClientRun { run, output, others, .. }: ClientRun) -> Self {
-        let visits = [&run].into_iter().chain(others.iter().map(|other| &other.run)).map(DeviceVisit::of);
-        Self { visits: visits.collect(), exit: run.exit, output }
+        let exit = run.exit.clone();
+        let visits = [run].into_iter().chain(others.into_iter().map(|other| other.run)).map(DeviceVisit::of);
+        Self { visits: visits.collect(), exit, output }
     }
 }
 
 impl DeviceVisit {
-    fn of(run: &AgentRun) -> Self {
-        let notes = run.device.clone().unwrap_or_default();
-        Self {
-            made_contact: run.made_contact,
-            writes: RecordedJob::of_writes(&notes.orders, &notes.settings),
-            unwatched: job::unwatched_states(run),
-            setting_exchanges: notes.settings.iter().map(|setting| setting.exchange).collect(),
-        }
+    fn of(run: AgentRun) -> Self {
+        let orders = run.device.as_ref().map_or(&[][..], |notes| &notes.orders);
+        Self { writes: RecordedJob::of_orders(orders), run }
+    }
+
+    /// Returns whether the command has tried to reach the device.
+    #[must_use]
+    pub fn made_contact(&self) -> bool {
+        self.run.made_contact
+    }
+
+    /// Returns whether the device has accepted a power command, or served a request after the login.
+    #[must_use]
+    pub fn was_served(&self, device: &TestedDevice) -> bool {
+        let outcome = self.run.device.as_ref().and_then(|notes| notes.replay.as_ref());
+        !self.writes.is_empty() || device.is_standard && outcome.is_some_and(|it| it.answered > 0)
+    }
+
+    fn has_written(&self) -> bool {
+        !self.writes.is_empty() || !self.setting_exchanges().is_empty()
+    }
+
+    fn setting_exchanges(&self) -> Vec<u32> {
+        let settings = self.run.device.iter().flat_map(|notes| &notes.settings);
+        let mut exchanges = Vec::from_iter(settings.map(|setting| setting.exchange));
+        exchanges.dedup();
+        exchanges
     }
 }
 
 impl TestedCommand {
     /// Creates a command that has not run yet. There must be at least one device.
     #[must_use]
-    pub fn new(client: Arc<dyn ClientCommand>, devices: Vec<TestedDevice>, promise: CommandPromise) -> Self {
+    pub fn new(
+        client: Arc<dyn ClientCommand>,
+        mut devices: Vec<TestedDevice>,
+        promise: CommandPromise,
+    ) -> Self {
+        let knows_plugs = devices.iter().any(|device| !device.writes.commands.is_empty());
+        devices.iter_mut().for_each(|device| device.has_recorded_power = !knows_plugs);
         Self {
             client,
             devices,
-            promise,
+            promise: if knows_plugs { promise } else { CommandPromise::Accepted },
             jobs: Vec::new(),
             history: Mutex::default(),
             blocked: Mutex::default(),
@@ -138,6 +161,24 @@ impl TestedCommand {
         }
 
         Ok(HealthyRun::of(result))
+    }
+
+    /// Says how the writes of a healthy run differ from the recorded ones. A run that has failed may have stopped early.
+    #[must_use]
+    pub fn find_changes(&self, healthy: &HealthyRun) -> Vec<String> {
+        let mut all = Vec::new();
+        for (device, visit) in self.devices.iter().zip(&healthy.visits).filter(|(it, _)| !it.is_fallback) {
+            let mut changes =
+                if device.is_standard { change::unrecorded_writes(&visit.run) } else { Vec::new() };
+            if healthy.exit.is_success() && !visit.made_contact() && !device.writes.is_empty() {
+                all.push(format!("it no longer contacts {}", device.name));
+            } else if healthy.exit.is_success() {
+                changes.extend(change::other_write(&device.writes, &visit.run));
+            }
+            let place = if self.devices.len() > 1 { format!("on {}, ", device.name) } else { String::new() };
+            all.extend(changes.iter().map(|change| self.mask(&format!("{place}{change}"))));
+        }
+        all
     }
 
     fn run_healthy(&self, power: Power, stop: &StopHandle) -> Result<ClientRun, RunError> {
@@ -214,8 +255,8 @@ impl TestedCommand {
                 kind: kind.map(|kind| kind.id.clone()).unwrap_or_default(),
                 writes: if device.is_fallback { self.fallback_job(device, 0) } else { device.writes.clone() },
                 is_fallback: device.is_fallback,
-                unwatched: visit.unwatched,
-                setting_exchanges: visit.setting_exchanges,
+                unwatched: job::unwatched_states(&visit.run),
+                setting_exchanges: visit.setting_exchanges(),
                 reads_raw_answers,
             });
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::fault::{Fault, FaultArgument};
+use fencelab_devices::replay::JobOptions;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::Transcript;
@@ -34,6 +35,10 @@ pub struct TestedDevice {
     pub(super) trigger: Option<Fault>,
     /// Whether its power commands come from the marks of the recording, and not from its requests.
     pub is_marked: bool,
+    /// Whether a standard says which requests read, so that any other one must be a recorded write.
+    pub is_standard: bool,
+    /// Whether its answers have the recorded power, because the command switches no known plug on any device.
+    pub(super) has_recorded_power: bool,
     /// The facts about the command for this device.
     pub(super) settings: Arc<ClientSettings>,
     /// The login that it accepts.
@@ -64,6 +69,8 @@ impl TestedDevice {
             is_fallback: false,
             trigger: None,
             is_marked: false,
+            is_standard: false,
+            has_recorded_power: false,
             settings,
             credentials,
             recording,
@@ -71,7 +78,7 @@ impl TestedDevice {
         }
     }
 
-    /// Returns a copy of a description that accepts the command's login, and that switches at once. Slow plugs come from
+    /// Returns a copy of a description with the recording laid over it, which switches at once. Slow plugs come from
     /// the faults of a case, so that the speed of the recorded device decides nothing.
     pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>, faults: &[Fault]) -> Arc<DeviceSpec> {
         let shows_state = faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State);
@@ -83,7 +90,10 @@ impl TestedDevice {
             return Arc::clone(copy);
         }
 
-        let mut copy = spec.accepting_recorded_login(&self.recording, &self.settings.login);
+        let login = self.settings.login.clone();
+        let options =
+            JobOptions { login, has_recorded_power: self.has_recorded_power, has_recorded_times: false };
+        let mut copy = spec.for_recorded_job(&self.recording, &options);
         let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
         (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);
         for time in [&mut answers.login, &mut answers.status, &mut answers.command, &mut answers.other] {

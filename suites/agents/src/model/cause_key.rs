@@ -95,6 +95,14 @@ impl CauseKey {
         if symptom.is_one_cause() {
             return CauseKey { code: agent, symptom: Some(symptom), ..Self::default() };
         }
+        if let Some(write) = finding.ignored_write() {
+            return CauseKey {
+                code: agent,
+                symptom: Some(symptom),
+                detail: write.to_owned(),
+                ..Self::default()
+            };
+        }
         let evidence = finding.place.as_ref().and_then(|place| place.evidence);
         let function = finding.function.as_deref().filter(|_| symptom == Symptom::FalseOff);
         let topics = topics(symptom, evidence, function.is_some(), &finding.triggers);

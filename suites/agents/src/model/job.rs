@@ -3,9 +3,11 @@
 //! Exit code 0 promises that the device has accepted each recorded write, and that each plug has passed through the
 //! recorded states and has the last one. [`CommandPromise::Accepted`] keeps only the first half.
 
+pub(crate) mod change;
+
 use std::time::Duration;
 
-use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
+use fencelab_devices::{AcceptedOrder, Power, PowerCommand, RecordedSetting};
 use fencelab_learn::RecordedJob;
 
 use crate::model::case::{Action, Case};
@@ -87,19 +89,38 @@ pub(crate) fn find_flaw(job: &RecordedJob, promise: CommandPromise, run: &AgentR
     flaws.min_by_key(|flaw| matches!(flaw, JobFlaw::Misreported(..)))
 }
 
+/// Checks that the device has accepted the recorded settings of each target in their order, and no other one last.
 fn setting_flaw(job: &RecordedJob, run: &AgentRun) -> Option<JobFlaw> {
     let device = run.device.as_ref()?;
-    let has_started = device.orders.iter().any(|order| order.command.starts());
-    let done = RecordedJob::of_writes(&device.orders, &device.settings);
-    job.settings.iter().find_map(|wanted| {
-        let name = wanted.name.clone();
-        match done.settings.iter().find(|setting| setting.name == name) {
-            None if device.settings.iter().any(|it| it.name == name) => Some(JobFlaw::ReplacedSetting(name)),
-            None => Some(JobFlaw::NoSetting(name)),
-            Some(setting) => (wanted.precedes_start && has_started && !setting.precedes_start)
-                .then_some(JobFlaw::LateSetting(name)),
+    let last_start = device.orders.iter().rfind(|order| order.command.starts()).map(|order| order.at);
+    // For each recorded setting, the index of the accepted one that stands for it.
+    let mut found: Vec<usize> = Vec::new();
+    for (number, RecordedSetting { setting, precedes_start }) in job.settings.iter().enumerate() {
+        let name = || setting.name.clone();
+        // A setting that is repeated counts once, so the search includes the previous one.
+        let previous = job.settings[..number].iter().rposition(|it| it.setting.target == setting.target);
+        let from = previous.map_or(0, |previous| found[previous]);
+        let Some(index) = (from..device.settings.len()).find(|it| device.settings[*it].setting == *setting)
+        else {
+            return Some(JobFlaw::NoSetting(name()));
+        };
+        found.push(index);
+
+        let deadline = last_start.filter(|_| *precedes_start).unwrap_or(Duration::MAX);
+        if device.settings[index].at > deadline {
+            return Some(JobFlaw::LateSetting(name()));
         }
-    })
+        let mut later =
+            job.settings[number + 1..].iter().filter(|it| it.precedes_start || deadline == Duration::MAX);
+        let is_last = later.all(|it| it.setting.target != setting.target);
+        let last = device.settings.iter().rfind(|it| it.setting.target == setting.target && it.at < deadline);
+        if is_last
+            && last.is_some_and(|last| last.setting != *setting && last.at >= device.settings[index].at)
+        {
+            return Some(JobFlaw::ReplacedSetting(name()));
+        }
+    }
+    None
 }
 
 /// A cycle is an off and an on, so a command may use either form.

@@ -15,7 +15,7 @@ pub(crate) const POLLING_LIMIT: Duration = Duration::from_secs(20 * 60);
 pub enum CommandPromise {
     /// The device has accepted each recorded write, and each plug has passed through the recorded states.
     NewState,
-    /// The device has accepted each recorded write. This is `--no-wait`.
+    /// The device has accepted each recorded write. This is `--no-wait`, and the promise of a job that switches no known plug.
     Accepted,
 }
 

@@ -23,6 +23,40 @@ pub enum JobFlaw {
     Misreported(Power, String),
 }
 
+impl JobFlaw {
+    /// The words before a write that is missing.
+    const MISSING: &str = "the device has not accepted ";
+    const COMMAND: &str = "the power command ";
+
+    /// Returns the name of the missing setting in the evidence of a breach.
+    pub(crate) fn setting_in(evidence: &str) -> Option<&str> {
+        evidence
+            .split_once(Self::MISSING)
+            .map(|(_, name)| name)
+            .filter(|name| !name.starts_with(Self::COMMAND))
+    }
+}
+
+impl std::fmt::Display for JobFlaw {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::NoSetting(name) => write!(f, "{}{name}", Self::MISSING),
+            Self::LateSetting(name) => write!(f, "{name} came only after the server was started"),
+            Self::ReplacedSetting(name) => write!(f, "it has replaced {name} by another one"),
+            Self::NoCommand(command, plug) => {
+                write!(f, "{}{}`{command}` for plug {plug}", Self::MISSING, Self::COMMAND)
+            }
+            Self::OtherCommand(command, plug) => {
+                write!(f, "its power command was `{command}` for plug {plug}, unlike in the recording")
+            }
+            Self::NotReached(power, plug) | Self::Misreported(power, plug) => {
+                write!(f, "plug {plug} had not gone {power}")
+            }
+            Self::Left(power, plug) => write!(f, "plug {plug} was {} again", power.opposite()),
+        }
+    }
+}
+
 /// What has happened to the devices of a rack that had no faults.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct RackOutcome {

@@ -377,7 +377,7 @@ fn describe_safe_command(gravest: Option<&Finding>, promise: CommandPromise) -> 
     let meaning = match promise {
         CommandPromise::NewState => "The command reports success only when its whole job is done.",
         CommandPromise::Accepted => {
-            "With --no-wait, the command's success means only that the device has accepted each write."
+            "The command's success means only that the device has accepted each write. The power was not judged."
         }
     };
     match gravest.filter(|finding| finding.excuse != Some(Excuse::NotPromised)) {

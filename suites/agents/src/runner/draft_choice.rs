@@ -30,8 +30,8 @@ pub enum DraftClient<'a> {
     Unknown,
     /// It is this agent, which is tried on each draft. It reaches only the drafts.
     Agent(&'a Path, AgentVariables),
-    /// The caller has tried it on the template, where it has failed in this way.
-    FailedOnTemplate(&'a str),
+    /// No template can serve it, for this reason.
+    NeedsReplay(&'a str),
 }
 
 /// A draft, and what its agent has made of it.
@@ -126,7 +126,7 @@ pub fn choose_draft(
     client: DraftClient<'_>,
 ) -> Result<ChosenDraft, NoDraft> {
     let template = match client {
-        DraftClient::FailedOnTemplate(how) => Err(TemplateFlaw::Fails(how.to_owned())),
+        DraftClient::NeedsReplay(how) => Err(TemplateFlaw::Fails(how.to_owned())),
         _ => match fencelab_learn::learn(transcripts, options) {
             Ok(learned) => Ok(learned),
             Err(error) if error.is_of_template() => Err(TemplateFlaw::Unlearned(Box::new(error))),
@@ -136,7 +136,7 @@ pub fn choose_draft(
 
     let trials = match client {
         DraftClient::Agent(program, variables) => AgentTrials::new(program, variables, transcripts),
-        DraftClient::Unknown | DraftClient::FailedOnTemplate(_) => None,
+        DraftClient::Unknown | DraftClient::NeedsReplay(_) => None,
     };
     let chooser = trials.map(|trials| DraftChooser { trials, transcripts, options });
     let chosen = match &chooser {

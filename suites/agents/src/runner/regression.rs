@@ -11,6 +11,7 @@
 mod actions;
 mod call;
 mod command;
+mod emulated_job;
 mod evidence;
 mod job;
 mod loader;

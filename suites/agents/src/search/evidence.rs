@@ -32,6 +32,7 @@ use crate::model::finding::{AgentOutput, Finding, ReportedState};
 use crate::model::job;
 use crate::model::property::Property;
 use crate::model::protocol;
+use crate::model::rack_outcome::JobFlaw;
 use crate::model::repeat_command::RepeatCommand;
 use crate::model::run::AgentRun;
 use crate::model::shell::quoted_forms;
@@ -108,7 +109,9 @@ impl FindingFacts<'_> {
         let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
         let names_options = check::definition(self.breach.property).finding_key == FindingKey::Options;
         let conditions = condition::parts_for(self.case, self.actual_spec, names_options, &self.unusual);
-        let condition = condition::describe(&conditions);
+        let mut condition = condition::describe(&conditions);
+        // A list of expected findings can then accept this write alone.
+        condition.extend(JobFlaw::setting_in(&self.breach.evidence).map(|write| format!(", at {write}")));
         let reported = self.run.claims.iter().map(|claim| ReportedState {
             at: claim.at.saturating_sub(self.run.started),
             plug: claim.plug.clone(),
@@ -122,8 +125,8 @@ impl FindingFacts<'_> {
                 &check,
                 self.breach.class.name(),
                 self.case.action.name(),
-                // Two crashes may have one condition.
-                check::crash_site(&self.breach).unwrap_or(&condition),
+                // Two crashes, or two ignored writes, may have one condition.
+                check::site(&self.breach).unwrap_or(&condition),
             ]),
             cause: String::new(),
             suite: self.suite,

@@ -195,9 +195,9 @@ impl ShrinkState {
     ) -> bool {
         let property = self.smallest.breach.property;
         let kind = (self.smallest.breach.class, self.smallest.breach.symptom);
-        let site = check::crash_site(&self.smallest.breach).map(str::to_owned);
+        let site = check::site(&self.smallest.breach).map(str::to_owned);
         let is_same = |breach: &Breach| {
-            (breach.class, breach.symptom) == kind && check::crash_site(breach) == site.as_deref()
+            (breach.class, breach.symptom) == kind && check::site(breach) == site.as_deref()
         };
         while let Some(case) =
             candidates(&self.smallest.case).into_iter().find(|case| !self.passing.contains(case))

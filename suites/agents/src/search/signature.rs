@@ -28,8 +28,8 @@ const MAX_REMARKS: usize = 8;
 pub(super) struct BreachSignature {
     kind: BreachKind,
     symptom: Option<Symptom>,
-    /// The same exception at the same place is one crash, whatever led there.
-    crash_site: Option<String>,
+    /// The same exception at the same place is one crash, whatever led there. So is one ignored write.
+    site: Option<String>,
     conditions: BTreeSet<Condition>,
     /// Such a breach decides the verdict, so one without a source must not hide it.
     is_unsafe_with_source: bool,
@@ -49,7 +49,7 @@ impl BreachSignature {
         BreachSignature {
             kind: breach_kind(case, breach.property, breach.class),
             symptom: breach.symptom,
-            crash_site: check::crash_site(breach).map(str::to_owned),
+            site: check::site(breach).map(str::to_owned),
             conditions: conditions.into_iter().collect(),
             is_unsafe_with_source: breach.harm() == Some(Harm::Unsafe)
                 && (case.is_job || basis::has_source(case, &actual_spec, run)),
@@ -60,7 +60,7 @@ impl BreachSignature {
         BreachSignature {
             kind: breach_kind(smallest, property, finding.class),
             symptom: finding.symptom,
-            crash_site: finding.crash_site().map(str::to_owned),
+            site: finding.crash_site().or(finding.ignored_write()).map(str::to_owned),
             conditions: finding.triggers.iter().cloned().collect(),
             is_unsafe_with_source: finding.is_unsafe_with_source(),
         }
@@ -70,8 +70,8 @@ impl BreachSignature {
         if self.symptom.is_some_and(Symptom::is_one_cause) {
             return self.symptom == other.symptom;
         }
-        (self.kind, self.symptom, &self.crash_site) == (other.kind, other.symptom, &other.crash_site)
-            && (self.crash_site.is_some() || self.conditions.is_subset(&other.conditions))
+        (self.kind, self.symptom, &self.site) == (other.kind, other.symptom, &other.site)
+            && (self.site.is_some() || self.conditions.is_subset(&other.conditions))
             && (self.is_unsafe_with_source || !other.is_unsafe_with_source)
     }
 }

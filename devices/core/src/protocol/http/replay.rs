@@ -155,10 +155,7 @@ impl HttpPlayer {
     fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
         let transcript = source.transcript;
         Self {
-            secrets: ClientSecrets {
-                masker: source.login.masker(credentials),
-                takes_any: source.login.takes_any_password,
-            },
+            secrets: ClientSecrets::new(source.login, credentials),
             script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
             playback: Playback::new(timeline(source)),

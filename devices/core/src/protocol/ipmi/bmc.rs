@@ -1,10 +1,11 @@
 //! The running endpoint of a BMC. The codec crate handles the sessions, and this module answers the commands.
 
 mod app;
-mod boot_options;
+pub(super) mod boot_options;
 mod builtin;
 mod chassis;
 pub(crate) mod inventory;
+mod job;
 mod nodes;
 pub(crate) mod op;
 pub(crate) mod opening;
@@ -40,6 +41,9 @@ use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::{IpmiRule, MatchedMessage, completion};
 use crate::protocol::ipmi::faults::FAULTS;
+use crate::protocol::ipmi::job::IpmiStep;
+use crate::replay::ReplayOutcome;
+use crate::replay::job::JobProgress;
 use crate::rule::{ResetKind, RuleAnswer};
 use crate::spec::PlantSpec;
 use builtin::BmcSettings;
@@ -62,6 +66,7 @@ pub(crate) struct Bmc {
     /// The BMC's own controller, or that of a node while the node handles a request.
     controller: IpmbController,
     nodes: Vec<IpmbController>,
+    job: Option<JobProgress<IpmiStep>>,
 }
 
 impl RequestHandler for Bmc {
@@ -89,6 +94,10 @@ impl Face for Bmc {
 
     fn sessions(&self) -> usize {
         self.server.sessions()
+    }
+
+    fn replay_outcome(&self) -> Option<ReplayOutcome> {
+        self.job.as_ref().map(JobProgress::outcome)
     }
 }
 
@@ -150,6 +159,7 @@ impl Bmc {
             server: Server::new(Arc::new(config(spec, credentials, guid))),
             controller: controller(LanMessage::BMC, 0),
             nodes: nodes.collect(),
+            job: spec.job.as_ref().map(JobProgress::new),
             spec: Arc::clone(spec),
         }
     }
@@ -299,7 +309,13 @@ impl Bmc {
 
         // The fault `error-with-body` needs the usual answer without its effects, so they are undone below.
         let saved_settings = self.controller.memory.clone();
-        let rule = self.command_rule(spec, id, request, &mut progress, context);
+        let of_job = self.ask_job(request);
+        progress.delay = of_job.delay;
+        let rule = if of_job.response.is_some() {
+            None
+        } else {
+            self.command_rule(spec, id, request, &mut progress, context)
+        };
         // Cold and warm reset (IPMI 2.0 §20.2, §20.3) end the sessions, of which a node has none. How long
         // the controller stays silent is left to a rule.
         if matches!((request.netfn, id.cmd), (NetFn::APP, number::COLD_RESET | number::WARM_RESET))
@@ -309,7 +325,13 @@ impl Bmc {
         }
 
         // The built-in answer comes first. A rule, and then the faults, may change it and cancel its power command.
-        let (mut response, mut command) = self.builtin(now, spec, id, request, context);
+        let recorded = spec.recorded.answer(request).filter(|_| of_job.last_resort.is_none());
+        let (mut response, mut command) = self.builtin(now, spec, request, recorded, context);
+        if let Some(recorded) =
+            of_job.response.as_ref().or(of_job.last_resort.as_ref().filter(|_| !response.completion.is_ok()))
+        {
+            (response, command) = (recorded.clone(), None);
+        }
         if let Some(rule) = rule {
             match &rule.answer {
                 RuleAnswer::Silence => command = None,
@@ -329,9 +351,7 @@ impl Bmc {
             progress.reset = reset_by_fault;
         }
 
-        if let Some(name) = op::setting(request).filter(|_| response.completion.is_ok()) {
-            context.note_setting(now, name);
-        }
+        self.tell_job(now, request, &of_job, response.completion.is_ok(), context);
         if let Some(command) = command {
             if response.completion.is_ok() {
                 context.rules.note_order(now, op, plug);

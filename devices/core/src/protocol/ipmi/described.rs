@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::job::IpmiStep;
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::recorded::RecordedAnswers;
+use crate::replay::job::JobScript;
 use crate::rule::{RuleEvent, WireState};
 
 use fencelab_wire::ipmi::CompletionCode;
@@ -15,6 +17,8 @@ use fencelab_wire::ipmi::server::{LevelRefusalStep, RepeatedRakp1};
 /// The description of a BMC's IPMI endpoint.
 #[derive(Clone, Debug)]
 pub struct IpmiFace {
+    /// The recording of a user's command that is laid over it.
+    pub(crate) job: Option<Arc<JobScript<IpmiStep>>>,
     /// Whether IPMI 1.5 sessions can be opened.
     pub v15: bool,
     /// Whether RMCP+ sessions can be opened.

@@ -84,6 +84,7 @@ pub(crate) fn face(
         channel: channel(raw.channel.as_ref(), place)?,
         per_message_auth: raw.per_message_auth.unwrap_or(true),
         echoes_open_session_privilege: raw.echoes_open_session_privilege.unwrap_or(false),
+        job: None,
         repeated_rakp1: raw
             .repeated_rakp_1
             .as_ref()

@@ -225,7 +225,7 @@ fn purpose(request: &Request) -> Purpose {
     match op::request_kind(request) {
         RequestKind::Status => Purpose::Read,
         RequestKind::Control | RequestKind::Command(_) => Purpose::Command,
-        RequestKind::Other if op::setting(request).is_some() => Purpose::Unknown,
+        RequestKind::Other if op::is_setting(request) => Purpose::Unknown,
         RequestKind::Session | RequestKind::Other => Purpose::Unrelated,
     }
 }

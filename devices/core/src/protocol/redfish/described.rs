@@ -21,6 +21,8 @@ pub struct RedfishFace {
     pub port: u16,
     /// Whether it speaks HTTP without TLS, as it does for a command that was recorded in that way.
     pub(crate) is_plain: bool,
+    /// The recording of a user's command that is laid over it.
+    pub(crate) job: Option<Arc<super::job::RedfishJob>>,
     /// The serial number of its systems, if it was given one.
     pub serial: Option<String>,
     /// The systems, outlets or slots, in the order in which they are listed. Those of the plugs come first.

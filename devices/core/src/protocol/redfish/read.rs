@@ -51,6 +51,7 @@ pub(crate) fn face(
         |text: &Option<SpannedText>| text.as_ref().map_or(Ok("1".to_owned()), |text| segment(text, place));
     Ok(RedfishFace {
         is_plain: false,
+        job: None,
         serial: None,
         port: raw.port.unwrap_or(443),
         boards: boards(raw, &systems, place)?,

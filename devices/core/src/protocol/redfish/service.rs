@@ -5,6 +5,7 @@ mod boot;
 mod changes;
 mod events;
 mod identity;
+mod job;
 mod logins;
 mod power;
 mod tasks;
@@ -25,13 +26,17 @@ use crate::face::{
 use crate::fault::RequestKind;
 use crate::origin::AnswerOrigin;
 use crate::plant::Plant;
+use crate::protocol::http::replay::script::ClientSecrets;
 use crate::protocol::http::server::HttpHandler;
 use crate::protocol::redfish::address::{self, ACCOUNTS, ROOT, ResourceTree, SESSIONS, SUBSCRIPTIONS};
 use crate::protocol::redfish::described::{RedfishChange, RedfishFace, RedfishMatch};
 use crate::protocol::redfish::faults::FAULTS;
+use crate::protocol::redfish::job::RedfishStep;
 use crate::protocol::redfish::request::RedfishTarget;
 use crate::protocol::redfish::routes::{ActionEffect, ActionRoute};
 use crate::protocol::redfish::{messages, odata, tree};
+use crate::replay::ReplayOutcome;
+use crate::replay::job::JobProgress;
 use crate::rule::{AnswerChange, ResetKind, RuleAnswer};
 
 use logins::{AccountStore, AuthenticatedUser, DenialReason};
@@ -47,6 +52,9 @@ pub(crate) struct RedfishService {
     boots: boot::BootStore,
     logins: AccountStore,
     tasks: tasks::TaskStore,
+    job: Option<JobProgress<RedfishStep>>,
+    /// What the client may send in the place of a mask in a recorded write.
+    secrets: ClientSecrets,
 }
 
 /// What the service does with a request if no rule or fault interferes.
@@ -119,6 +127,10 @@ impl HttpHandler for RedfishService {
     fn sessions(&self) -> Option<usize> {
         Some(self.logins.sessions())
     }
+
+    fn replay_outcome(&self) -> Option<ReplayOutcome> {
+        self.job.as_ref().map(JobProgress::outcome)
+    }
 }
 
 impl RedfishService {
@@ -130,6 +142,12 @@ impl RedfishService {
             boots: boot::BootStore::default(),
             logins: AccountStore::new(credentials, face),
             tasks: tasks::TaskStore::default(),
+            job: face.job.as_ref().map(|job| JobProgress::new(&job.script)),
+            secrets: face
+                .job
+                .as_ref()
+                .map(|job| ClientSecrets::new(&job.script.options.login, credentials))
+                .unwrap_or_default(),
         }
     }
 
@@ -187,18 +205,20 @@ impl RedfishService {
         let face = Arc::clone(&self.face);
         let plug = target.plug(&face);
         let plugs = target.plugs(&face);
-        let rule = progress
-            .find_rule(&face.rules, plug, context, |condition| is_about(condition, request, target, plugs));
-        let UsualAnswer { mut response, resource, mut commands, restarts } =
+        let write = self.find_recorded_write(request);
+        let rules: &[_] = if self.is_left_to_recording(request, target, write) { &[] } else { &face.rules };
+        let rule =
+            progress.find_rule(rules, plug, context, |condition| is_about(condition, request, target, plugs));
+        let (UsualAnswer { mut response, resource, mut commands, restarts }, took) =
             match rule.map(|rule| &rule.answer) {
                 // A request that a rule refuses or redirects must not open a session or change an account.
                 Some(RuleAnswer::Say(AnswerChange {
                     fields: RedfishChange { status: Some(status @ 300..), .. },
                     ..
-                })) => Response::new(*status).into(),
-                _ => self.usual_answer(now, request, target, context),
+                })) => (Response::new(*status).into(), Duration::ZERO),
+                _ => self.answer_with_job(now, (request, target), write, context),
             };
-        progress.delay = progress.delay.saturating_add(self.logins.take_delay());
+        progress.delay = progress.delay.max(took).saturating_add(self.logins.take_delay());
         if let Some(rule) = rule {
             match &rule.answer {
                 RuleAnswer::Silence => commands.clear(),
@@ -243,9 +263,8 @@ impl RedfishService {
             progress.switch(plug, command, OrderHandling::from_rule(rule), context);
         }
         let is_done = rule.is_none_or(|rule| rule.done && !matches!(rule.answer, RuleAnswer::Silence));
-        let is_write = target.op == RequestKind::Other && !matches!(request.method.as_str(), "GET" | "HEAD");
-        if is_write && is_done && response.status < 400 {
-            context.note_setting(now, self.name_of_setting(request, context.plant));
+        if response.status != 401 {
+            self.tell_job(now, (request, target), write, is_done && response.status < 400, context);
         }
         if restarts && is_done && response.status < 400 {
             progress.effects.push(RequestEffect::ManagerRestart);

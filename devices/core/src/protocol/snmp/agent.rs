@@ -3,6 +3,7 @@
 
 mod alter;
 mod engine;
+mod job;
 mod read;
 mod restructure;
 pub(super) mod text;
@@ -29,6 +30,9 @@ use crate::plant::Plant;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{AccessRights, SnmpFailure};
 use crate::protocol::snmp::faults::FAULTS;
+use crate::protocol::snmp::job::SnmpStep;
+use crate::replay::ReplayOutcome;
+use crate::replay::job::JobProgress;
 use crate::rule::ResetKind;
 use read::AnswerBinding;
 
@@ -43,6 +47,7 @@ pub(crate) struct SnmpAgent {
     context: Vec<u8>,
     /// The time from which sysUpTime counts.
     started: Duration,
+    job: Option<JobProgress<SnmpStep>>,
 }
 
 impl RequestHandler for SnmpAgent {
@@ -88,6 +93,10 @@ impl Face for SnmpAgent {
             AgentOutcome::Request(request) => Some(request.context),
             _ => None,
         }
+    }
+
+    fn replay_outcome(&self) -> Option<ReplayOutcome> {
+        self.job.as_ref().map(JobProgress::outcome)
     }
 
     fn engine_id(&self) -> Option<Vec<u8>> {
@@ -147,6 +156,7 @@ impl SnmpAgent {
             written: HashMap::new(),
             context: spec.context.as_bytes().to_vec(),
             started: Duration::ZERO,
+            job: spec.job.as_ref().map(JobProgress::new),
         }
     }
 

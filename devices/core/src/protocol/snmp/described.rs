@@ -11,7 +11,9 @@ use std::time::Duration;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
+use super::job::SnmpStep;
 use crate::plant::{Power, PowerCommand};
+use crate::replay::job::JobScript;
 use crate::rule::longest_window;
 use crate::spec::pattern::PlugPattern;
 
@@ -28,6 +30,8 @@ pub struct SnmpFace {
     pub communities: Vec<SnmpCommunity>,
     /// Whether any other community counts as the first one.
     pub(crate) takes_any_community: bool,
+    /// The recording of a user's command that is laid over it.
+    pub(crate) job: Option<Arc<JobScript<SnmpStep>>>,
     /// Users of v3.
     pub users: Vec<SnmpV3User>,
     /// The engine id, or `None` to derive it from the enterprise and the seed.

@@ -68,6 +68,7 @@ pub(crate) fn face(
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
     Ok(SnmpFace {
         takes_any_community: false,
+        job: None,
         versions: security::versions(raw.versions.as_deref(), place)?,
         communities: security::communities(raw.communities.as_deref(), place)?,
         users: security::users(raw.users.as_deref(), place)?,

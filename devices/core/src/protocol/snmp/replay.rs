@@ -4,7 +4,7 @@
 //! genErr. Every Set counts as a power command.
 
 mod described_login;
-mod script;
+pub(super) mod script;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -201,8 +201,12 @@ impl<'a> UserCommand<'a> {
         found: &FoundTranscript,
     ) -> Result<(ReplayJob, Arc<TranscriptClient>), (RowResult, String)> {
         let client = self.client(found)?;
-        let job =
-            ReplayJob::of_command(&found.name, &found.transcript, RackClient::new(vec![Arc::clone(&client)]));
+        let job = ReplayJob::of_command(
+            &found.name,
+            &found.transcript,
+            RackClient::new(vec![Arc::clone(&client)]),
+            &crate::wire_marks::known_devices,
+        );
         Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
     }
 

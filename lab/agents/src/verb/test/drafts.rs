@@ -1,67 +1,62 @@
-//! The emulated devices on which a recorded command may be tested, the most faithful first.
+//! The emulated device on which a recorded command is tested. Only the recordings decide which one that is.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_common::exit::{ExitKind, VerbError};
+use fencelab_common::terminal::{harmless, print_notice};
 use fencelab_devices::DeviceSpec;
-use fencelab_learn::{self as learn, LearnOptions, LearnedDevice, NamedTranscript, RecordedJob};
-use fencelab_suites::draft_choice::{ChosenDraft, DraftClient, DraftKind, choose_draft};
+use fencelab_learn::{JobDevice, LearnOptions, LearnedDevice};
+use fencelab_suites::draft_choice::{DraftClient, DraftKind, choose_draft};
 use fencelab_suites::{CommandPromise, shell_quote};
 use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
 use crate::verb::replay::ChosenRecording;
 use crate::wire_marks;
 
-/// How far the search for a device has come.
-#[derive(Clone, Copy, Debug)]
-enum SearchStage {
-    Start,
-    AfterTemplate,
-    AfterDrafts,
+/// An emulated device for a recording.
+pub(super) struct RecordedDevice {
+    pub(super) spec: Arc<DeviceSpec>,
+    /// Whether a standard says which requests read, so that the recording can be laid over the device.
+    pub(super) is_standard: bool,
 }
 
-/// Yields the drafts of the recordings, and then the known devices that take the recorded power command.
-pub(super) struct RecordedDevices {
-    folder: PathBuf,
-    name: String,
-    recordings: Vec<NamedTranscript>,
-    promise: CommandPromise,
-    stage: SearchStage,
-    known: std::vec::IntoIter<Arc<DeviceSpec>>,
-    /// The reason why the last draft could not be made.
-    obstacle: String,
-    /// Why the template was rejected, if the last device is a replay.
-    pub(super) rejections: Vec<String>,
+/// The recordings of one device.
+pub(super) struct DeviceSource<'a> {
+    /// The drafts are written below this folder.
+    pub(super) folder: &'a Path,
+    pub(super) chosen: &'a ChosenRecording,
+    pub(super) promise: CommandPromise,
 }
 
-impl RecordedDevices {
-    /// The drafts are written below `folder`.
-    pub(super) fn new(folder: &Path, chosen: &ChosenRecording, promise: CommandPromise) -> Self {
-        let transcript = &chosen.recording.transcript;
-        let mut known = learn::devices_switched_by(transcript, &wire_marks::known_devices);
-        // A job of settings alone shows too little for a draft of Redfish.
-        if !["ipmi", "snmp"].contains(&transcript.header.link.protocol.as_str())
-            && !transcript.actions().iter().any(|it| it.kind().switches())
+impl DeviceSource<'_> {
+    /// Returns the device, or the reason why no draft could be made.
+    pub(super) fn device(&self) -> Result<RecordedDevice, String> {
+        let ChosenRecording { recording, all, .. } = self.chosen;
+        let of_draft = |spec| RecordedDevice { spec, is_standard: false };
+        let Some(standard) = JobDevice::choose(recording, all, &wire_marks::known_devices) else {
+            return self.draft(DraftClient::Unknown).map(of_draft);
+        };
+
+        // The marks may show that a vendor's own command switches.
+        let is_marked = recording.transcript.actions().iter().any(|action| action.kind().switches());
+        if is_marked
+            && !standard.is_switched_by(&recording.transcript)
+            && let Ok(spec) = self.draft(DraftClient::NeedsReplay("its standard has no such power command"))
         {
-            let devices = wire_marks::devices_with("face.redfish").filter(|spec| spec.faces.len() == 1);
-            known.extend(devices.filter(|spec| !RecordedJob::play(spec, transcript).settings.is_empty()));
+            return Ok(of_draft(spec));
         }
-        Self {
-            folder: folder.to_owned(),
-            name: chosen.name.clone(),
-            recordings: chosen.all.clone(),
-            promise,
-            stage: SearchStage::Start,
-            rejections: Vec::new(),
-            known: known.into_iter(),
-            obstacle: String::new(),
-        }
+        let spec = match standard {
+            JobDevice::Learned(learned) => self.write(&learned)?,
+            JobDevice::Described(spec) => spec,
+        };
+        Ok(RecordedDevice { spec, is_standard: true })
     }
 
     /// Returns the error for recordings that have given no device. It names the recording that is missing.
-    pub(super) fn explain_lack(&self, path: &str, words: &[String]) -> VerbError {
-        let actions = Vec::from_iter(self.recordings.iter().flat_map(|named| named.transcript.actions()));
+    pub(super) fn explain_lack(&self, obstacle: &str, path: &str, words: &[String]) -> VerbError {
+        let recordings = &self.chosen.all;
+        let actions = Vec::from_iter(recordings.iter().flat_map(|named| named.transcript.actions()));
         let has = |kind| actions.iter().any(|action| action.kind() == kind);
         let powers = [("off", MarkedPower::Off), ("on", MarkedPower::On)];
         let mut missing =
@@ -72,11 +67,11 @@ impl RecordedDevices {
         if missing.is_empty() {
             return VerbError::new(
                 ExitKind::Untested,
-                format!("fencelab cannot build an emulated device from {path}: {}", self.obstacle),
+                format!("fencelab cannot build an emulated device from {path}: {obstacle}"),
             );
         }
 
-        let link = self.recordings.first().map_or("LINK", |named| &named.transcript.header.link.protocol);
+        let link = &self.chosen.recording.transcript.header.link.protocol;
         let plug = actions
             .iter()
             .find_map(|action| action.plug())
@@ -97,48 +92,36 @@ impl RecordedDevices {
         VerbError::new(ExitKind::Untested, words)
     }
 
-    /// Returns the next device. `failure` says how the command has failed on the last one.
-    pub(super) fn next_device(&mut self, failure: &str) -> Option<Arc<DeviceSpec>> {
-        self.rejections.clear();
-        let client = match self.stage {
-            SearchStage::Start => DraftClient::Unknown,
-            SearchStage::AfterTemplate => DraftClient::FailedOnTemplate(failure),
-            SearchStage::AfterDrafts => return self.known.next(),
-        };
-        self.draft(client).map_err(|why| self.obstacle = why).ok().or_else(|| self.known.next())
-    }
-
-    fn draft(&mut self, client: DraftClient<'_>) -> Result<Arc<DeviceSpec>, String> {
-        self.stage = SearchStage::AfterDrafts;
-        let chosen = choose_draft(&self.recordings, &LearnOptions::default(), client)
-            .map_err(|none| none.to_string())?;
-        let ChosenDraft { learned, kind } = &chosen;
-        if learned.wrong_lists(&self.recordings).is_none() {
+    fn draft(&self, client: DraftClient<'_>) -> Result<Arc<DeviceSpec>, String> {
+        let recordings = &self.chosen.all;
+        let draft =
+            choose_draft(recordings, &LearnOptions::default(), client).map_err(|none| none.to_string())?;
+        if draft.learned.wrong_lists(recordings).is_none() {
             return Err("the learned device does not switch as recorded".to_owned());
         }
 
-        if let DraftKind::UnprovedReplay { shows_state } = kind {
+        if let DraftKind::UnprovedReplay { shows_state } = draft.kind {
             // Such a draft would repeat the recorded "off" for a running server, and the command would be blamed for
             // believing it. If no answer differs between an off and an on, the command has not read the state at all.
             if self.promise == CommandPromise::NewState && !shows_state && !self.has_off_and_on() {
                 return Err("the recordings do not show which answer has the power state".to_owned());
             }
-            self.rejections = chosen.rejections().map(str::to_owned).collect();
-            return self.write("replay", learned);
+            for why in draft.rejections() {
+                print_notice(harmless(&format!("{} is replayed, because {why}", self.chosen.name)));
+            }
         }
-        self.stage = SearchStage::AfterTemplate;
-        self.write("template", learned)
+        self.write(&draft.learned)
     }
 
     fn has_off_and_on(&self) -> bool {
-        let actions = self.recordings.iter().flat_map(|named| named.transcript.actions());
+        let actions = self.chosen.all.iter().flat_map(|named| named.transcript.actions());
         let kinds = Vec::from_iter(actions.map(|action| action.kind()));
         [MarkedPower::Off, MarkedPower::On].iter().all(|power| kinds.contains(&ActionKind::Switch(*power)))
     }
 
-    fn write(&self, kind: &str, learned: &LearnedDevice) -> Result<Arc<DeviceSpec>, String> {
-        let folder = self.folder.join(kind).join("recorded").join(&self.name);
-        learned.write(&folder, &self.recordings).map_err(|error| error.to_string())?;
+    fn write(&self, learned: &LearnedDevice) -> Result<Arc<DeviceSpec>, String> {
+        let folder = self.folder.join("drafts/recorded").join(&self.chosen.name);
+        learned.write(&folder, &self.chosen.all).map_err(|error| error.to_string())?;
         DeviceSpec::load(&folder).map_err(|error| error.to_string())
     }
 }

@@ -1,20 +1,23 @@
-//! Finds the emulated devices on which a recorded command works, and its job on each.
+//! Sets up the emulated devices of a recorded command, and checks that it still does its job on them.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_common::exit::{ExitKind, VerbError};
-use fencelab_common::terminal::{harmless, print_notice};
+use fencelab_common::terminal::harmless;
 use fencelab_learn::RecordedJob;
 use fencelab_suites::{
     Action, CommandPromise, DeviceVisit, HealthyRun, StopHandle, TestedCommand, TestedDevice, shell_quote,
 };
 use fencelab_transcript::actions::{ActionKind, MarkedAction};
 
-use super::drafts::RecordedDevices;
+use super::drafts::{DeviceSource, RecordedDevice};
 use crate::verb::replay::{ChosenRecording, RackClient};
 use crate::wire_marks;
+
+/// The number of differences that the message about a changed job names.
+const NAMED_CHANGES: usize = 8;
 
 /// A command that has worked on its healthy devices.
 pub(super) struct WorkingCommand {
@@ -34,78 +37,97 @@ pub(super) struct RecordedRack<'a> {
 }
 
 impl RecordedRack<'_> {
-    /// Tries the command on the most faithful device for each recording, and then on the next ones until it works. The
-    /// drafts are written below `folder`.
+    /// Runs the command once on healthy devices. The drafts are written below `folder`.
     pub(super) fn find_devices(&self, folder: &Path, stop: &StopHandle) -> Result<WorkingCommand, VerbError> {
         self.recordings.iter().try_for_each(check_success)?;
-        let mut sources =
-            Vec::from_iter(self.recordings.iter().map(|it| RecordedDevices::new(folder, it, self.promise)));
-        let first = self.recordings.iter().zip(&mut sources).map(|(recording, source)| {
-            next_device(recording, source, "").ok_or_else(|| match marked_switch(recording) {
-                Some(_) => source.explain_lack(self.path, self.words),
-                None => self.nothing_to_test(recording),
-            })
-        });
-        let devices: Vec<TestedDevice> = first.collect::<Result<_, _>>()?;
+        let devices = self.recordings.iter().map(|chosen| self.device(folder, chosen));
+        let devices: Vec<TestedDevice> = devices.collect::<Result<_, _>>()?;
         if devices.iter().all(|device| device.is_fallback || device.writes.is_empty()) {
             return Err(self.nothing_to_test(&self.recordings[0]));
         }
 
         let client = RackClient::new(self.recordings.iter().map(|it| Arc::clone(&it.client)).collect());
         let mut command = TestedCommand::new(client.clone(), devices, self.promise);
-        let mut first_failure = None;
-        loop {
-            let begun = Instant::now();
-            let run = command.try_once(stop).map_err(|why| client.failure(&why))?;
-            check_blocked(&run)?;
-            // A device that the command never tries to reach is left out of its job, which the test reports.
-            let visits = command.devices.iter().zip(&run.visits);
-            // Among different jobs, a server that is to go on is on already.
-            let is_mixed = command.action() == Action::Call;
-            let idle = visits.clone().position(|(it, visit)| {
-                let has_work = !(it.writes.is_empty() || is_mixed && it.writes.action() == Some("on"));
-                visit.made_contact && visit.writes.is_empty() && has_work
-            });
-            if run.exit.is_success()
-                && idle.is_none()
-                && run.visits.iter().any(|visit| !visit.writes.is_empty())
-            {
-                for ((device, recording), visit) in
-                    command.devices.iter_mut().zip(self.recordings).zip(&run.visits)
-                {
-                    complete_marked_job(device, recording, visit);
-                }
-                let took = begun.elapsed();
-                for (recording, source) in self.recordings.iter().zip(&sources) {
-                    for why in &source.rejections {
-                        print_notice(harmless(&format!("{} is replayed, because {why}", recording.name)));
-                    }
-                }
-                let run = command.find_whole_job(run, stop).map_err(|why| client.failure(&why))?;
-                return Ok(WorkingCommand { command, run, took });
-            }
+        let begun = Instant::now();
+        let mut run = command.try_once(stop).map_err(|why| client.failure(&why))?;
+        let took = begun.elapsed();
+        check_blocked(&run)?;
 
-            let failure = first_failure.take().unwrap_or_else(|| self.explain_failure(&command, &run, idle));
-            let how = match idle {
-                Some(_) => "the command sent it no power command".to_owned(),
-                None => format!("the command did not work on it ({})", run.exit),
-            };
-            let mut suspects = idle.into_iter().chain(0..sources.len());
-            match suspects
-                .find_map(|at| Some((at, next_device(&self.recordings[at], &mut sources[at], &how)?)))
-            {
-                Some((at, device)) => command.devices[at] = device,
-                None => return Err(failure),
-            }
-            first_failure = Some(failure);
+        // Among different jobs, a server that is to go on is on already.
+        let is_mixed = command.action() == Action::Call;
+        let visits = command.devices.iter().zip(&run.visits);
+        let idle = visits.clone().position(|(it, visit)| {
+            let has_work = !(it.writes.is_empty() || is_mixed && it.writes.action() == Some("on"));
+            visit.made_contact() && !visit.was_served(it) && has_work
+        });
+        let is_served = visits.clone().any(|(it, visit)| visit.was_served(it));
+        if idle.is_some() || !is_served {
+            return Err(self.explain_failure(&command, &run, idle));
         }
+        if run.exit.is_success() {
+            for ((device, recording), visit) in
+                command.devices.iter_mut().zip(self.recordings).zip(&run.visits)
+            {
+                complete_marked_job(device, recording, visit);
+            }
+            run = command.find_whole_job(run, stop).map_err(|why| client.failure(&why))?;
+        }
+        self.check_job(&command.find_changes(&run))?;
+        if !run.exit.is_success() {
+            return Err(self.explain_failure(&command, &run, None));
+        }
+        Ok(WorkingCommand { command, run, took })
+    }
+
+    /// Returns the device for a recording. If that device cannot say what the recorded requests do, the marks do.
+    fn device(&self, folder: &Path, chosen: &ChosenRecording) -> Result<TestedDevice, VerbError> {
+        let source = DeviceSource { folder, chosen, promise: self.promise };
+        let RecordedDevice { spec, is_standard } =
+            source.device().map_err(|why| match marked_switch(chosen) {
+                Some(_) => source.explain_lack(&why, self.path, self.words),
+                None => self.nothing_to_test(chosen),
+            })?;
+        let settings = Arc::clone(&chosen.client.settings);
+        let mut device =
+            TestedDevice::new(chosen.name.clone(), settings, chosen.recording.transcript.clone(), spec);
+        (device.is_fallback, device.is_standard) = (chosen.is_fallback, is_standard);
+        if let Some((kind, plug)) =
+            marked_switch(chosen).filter(|_| !is_standard && device.writes.commands.is_empty())
+        {
+            let plant = &device.spec.plant;
+            let plug = plug
+                .filter(|plug| plant.index(plug).is_some())
+                .or(plant.plugs.first().map(|it| it.0.clone()));
+            device.writes.commands = RecordedJob::of_action(kind, &plug.unwrap_or_default()).commands;
+            device.is_marked = true;
+        }
+        Ok(device)
+    }
+
+    /// A command with another job cannot be judged by this recording. It is not unsafe for that.
+    fn check_job(&self, changes: &[String]) -> Result<(), VerbError> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let mut lines =
+            String::from_iter(changes.iter().take(NAMED_CHANGES).map(|it| format!("\n  {}", harmless(it))));
+        lines.extend(
+            (changes.len() > NAMED_CHANGES)
+                .then(|| format!("\n  and {} more", changes.len() - NAMED_CHANGES)),
+        );
+        let words = format!(
+            "the job has changed since {} was recorded, so the command was not tested under faults:{lines}\n\
+             If that is intended, record the command again",
+            self.path
+        );
+        Err(VerbError::new(ExitKind::Findings, words))
     }
 
     fn nothing_to_test(&self, recording: &ChosenRecording) -> VerbError {
         let (name, advice) = (&recording.recording.name, wire_marks::advice(Path::new(self.path), false));
         VerbError::new(
             ExitKind::Input,
-            format!("{name} shows no off, on or reboot, so there is nothing to test. {advice}"),
+            format!("{name} shows no write, and no off, on or reboot, so there is nothing to test. {advice}"),
         )
     }
 
@@ -115,7 +137,7 @@ impl RecordedRack<'_> {
             Some(at) if command.devices.len() > 1 => {
                 format!("{} got no power command from it ({})", command.devices[at].name, run.exit)
             }
-            None if run.visits.iter().any(|visit| !visit.writes.is_empty()) => {
+            None if command.devices.iter().zip(&run.visits).any(|(it, visit)| visit.was_served(it)) => {
                 format!("it failed ({})", run.exit)
             }
             _ => format!("the device got no power command from it ({})", run.exit),
@@ -150,27 +172,6 @@ fn check_success(chosen: &ChosenRecording) -> Result<(), VerbError> {
 fn marked_switch(chosen: &ChosenRecording) -> Option<(ActionKind, Option<String>)> {
     let actions = chosen.recording.transcript.actions();
     actions.first().filter(|it| it.kind().switches()).map(|it| (it.kind(), it.plug().map(str::to_owned)))
-}
-
-/// Returns the next device for a recording. If that device cannot say what the recorded requests do, the marks do.
-fn next_device(
-    chosen: &ChosenRecording,
-    source: &mut RecordedDevices,
-    failure: &str,
-) -> Option<TestedDevice> {
-    let spec = source.next_device(failure)?;
-    let settings = Arc::clone(&chosen.client.settings);
-    let mut device =
-        TestedDevice::new(chosen.name.clone(), settings, chosen.recording.transcript.clone(), spec);
-    device.is_fallback = chosen.is_fallback;
-    if let Some((kind, plug)) = marked_switch(chosen).filter(|_| device.writes.commands.is_empty()) {
-        let plant = &device.spec.plant;
-        let plug =
-            plug.filter(|plug| plant.index(plug).is_some()).or(plant.plugs.first().map(|it| it.0.clone()));
-        device.writes.commands = RecordedJob::of_action(kind, &plug.unwrap_or_default()).commands;
-        device.is_marked = true;
-    }
-    Some(device)
 }
 
 /// Marks name neither the kind of a power command nor always the plug, so those come from the run on the healthy device.

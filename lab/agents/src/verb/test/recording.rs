@@ -77,6 +77,11 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let WorkingCommand { command, run, took } = rack.find_devices(&folder, &plan.stop)?;
     arguments::show_command_as(command.shown_words());
     describe_job(&command, path).iter().for_each(|line| print_notice(harmless(line)));
+    if command.devices.iter().all(|device| device.writes.commands.is_empty()) {
+        print_notice(
+            "none of these writes is a known power command, so the writes are judged, but not the power",
+        );
+    }
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
         let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(
@@ -133,7 +138,8 @@ fn describe_writes(device: &TestedDevice) -> String {
         [plug] => format!("plug {plug}"),
         plugs => format!("plugs {}", plugs.join(", ")),
     };
-    let mut parts = Vec::from_iter(job.settings.iter().map(|setting| format!("writes {}", setting.name)));
+    let mut parts = Vec::from_iter(job.settings.iter().map(|it| format!("writes {}", it.setting.name)));
+    parts.dedup();
     parts.extend(match job.action() {
         _ if job.commands.is_empty() => None,
         Some("reboot") => Some(format!("restarts {target}")),

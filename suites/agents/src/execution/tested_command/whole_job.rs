@@ -67,7 +67,7 @@ impl TestedCommand {
             }
             let failed = HealthyRun::of(self.run_with(power, Some(&fault), stop)?);
             for ((device, visit), kept) in self.devices.iter_mut().zip(failed.visits).zip(&mut run.visits) {
-                let is_used = device.is_fallback && failed.exit.is_success() && !visit.writes.is_empty();
+                let is_used = device.is_fallback && failed.exit.is_success() && visit.has_written();
                 if is_used && device.trigger.is_none() {
                     (device.trigger, *kept) = (Some(fault.clone()), visit);
                 }

@@ -1,5 +1,5 @@
 use PowerCommand::{Cycle, Off, On, Reset, SoftOff};
-use fencelab_devices::AcceptedSetting;
+use fencelab_devices::{AcceptedSetting, Setting};
 
 use super::*;
 use crate::model::conduct::DeviceNotes;
@@ -101,20 +101,66 @@ fn only_a_false_report_excuses_a_restart_that_stays_off() {
     assert_eq!(judge_after_report(30), Some(JobFlaw::Misreported(Power::On, PLUG.to_owned())));
 }
 
-#[test]
-fn a_boot_device_must_come_before_the_start() {
-    let name = "the boot device `network`".to_owned();
-    let with_setting = |at: Option<usize>| {
-        let mut run = run(&[Reset], &[Power::On]);
-        let setting = at.map(|at| AcceptedSetting { at: second(at), exchange: 1, name: name.clone() });
-        run.device.as_mut().unwrap().settings.extend(setting);
-        run
+/// The letter of a setting is its target, and the case of the letter is its value.
+fn setting(letter: char) -> Setting {
+    let (name, target) = (letter.to_string(), letter.to_lowercase().to_string());
+    Setting { name, target, recorded_as: Some(letter as usize) }
+}
+
+/// Judges settings around a restart, which is written as `!`.
+fn flaw_of_settings(recorded: &str, accepted: &str) -> Option<JobFlaw> {
+    let letters = |text: &str| {
+        let start = text.find('!').unwrap();
+        Vec::from_iter(
+            text.char_indices().filter(|it| it.1 != '!').map(|(at, it)| (10 + at - start, setting(it))),
+        )
     };
-    let recorded = with_setting(Some(5)).device.unwrap();
-    let job = RecordedJob::of_writes(&recorded.orders, &recorded.settings);
+    let settings = letters(recorded)
+        .into_iter()
+        .map(|(at, setting)| RecordedSetting { setting, precedes_start: at < 10 });
+    let job = RecordedJob { settings: settings.collect(), ..job(&[Reset]) };
+    let mut run = run(&[Reset], &[Power::On]);
+    let settings = letters(accepted).into_iter().map(|(at, setting)| AcceptedSetting {
+        at: second(at),
+        exchange: 1,
+        setting,
+    });
+    run.device.as_mut().unwrap().settings.extend(settings);
 
-    let flaws =
-        [Some(5), Some(15), None].map(|at| find_flaw(&job, CommandPromise::Accepted, &with_setting(at)));
+    find_flaw(&job, CommandPromise::Accepted, &run)
+}
 
-    assert_eq!(flaws, [None, Some(JobFlaw::LateSetting(name.clone())), Some(JobFlaw::NoSetting(name))]);
+#[test]
+fn settings_may_be_repeated_and_those_of_different_targets_swapped() {
+    for (recorded, accepted) in
+        [("ab!", "ba!"), ("aa!", "a!"), ("aA!", "aaA!"), ("a!A", "a!A"), ("a!", "a!A")]
+    {
+        assert_eq!(flaw_of_settings(recorded, accepted), None, "{recorded} {accepted}");
+    }
+}
+
+#[test]
+fn a_setting_must_come_in_its_order_and_before_the_start() {
+    for (recorded, accepted, expected) in [
+        ("ab!", "a!", JobFlaw::NoSetting("b".to_owned())),
+        ("aA!", "A!", JobFlaw::NoSetting("a".to_owned())),
+        ("aA!", "Aa!", JobFlaw::NoSetting("A".to_owned())),
+        ("a!", "!a", JobFlaw::LateSetting("a".to_owned())),
+        ("a!", "aA!", JobFlaw::ReplacedSetting("a".to_owned())),
+    ] {
+        assert_eq!(flaw_of_settings(recorded, accepted), Some(expected), "{recorded} {accepted}");
+    }
+}
+
+#[test]
+fn a_further_start_changes_the_job_but_an_equivalent_does_not() {
+    let has_changed =
+        |recorded, sent| change::other_write(&job(recorded), &run(sent, &[Power::On])).is_some();
+
+    assert!(
+        has_changed(&[Reset], &[Reset, Reset])
+            && has_changed(&[Off], &[Cycle, Off])
+            && has_changed(&[], &[Off])
+    );
+    assert!(!has_changed(&[Cycle], &[Off, On, On]) && !has_changed(&[SoftOff], &[Off, Off]));
 }

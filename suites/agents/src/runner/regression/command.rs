@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::time::Pace;
-use fencelab_devices::{Device, ReplayFace};
+use fencelab_devices::{Device, DeviceSpec, ReplayFace};
+use fencelab_learn::KnownDevices;
 use fencelab_transcript::Transcript;
 
 use super::actions::RecordedAction;
+use super::emulated_job::EmulatedJob;
 use super::job::{ReplayJob, ReplaySettings};
 use super::loader::device_of_header;
 use super::plug::PlugVerdict;
@@ -36,10 +38,13 @@ impl ReplayJob {
         file: &str,
         transcript: &Transcript,
         command: Arc<dyn ClientCommand>,
+        known: KnownDevices<'_>,
     ) -> Result<Self, String> {
         let device = device_of_header(transcript)?;
+        let recorded = RecordedAction::whole(file, transcript, &device);
         Ok(Self {
-            recorded: RecordedAction::whole(file, transcript, &device),
+            emulated: EmulatedJob::new(&recorded, known).map(Arc::new),
+            recorded,
             subject: Arc::new(AgentUnderTest::of_command(&command.settings().program)),
             device,
             command: Some(command),
@@ -89,10 +94,13 @@ pub(super) fn replay(
 /// Returns the replay of a job's transcript, which accepts the login of its command.
 fn create_device(job: &ReplayJob, settings: &ReplaySettings) -> Result<Device, String> {
     let client = job.command.as_ref().ok_or("it has no command")?.settings();
-    let face = ReplayFace::new(job.recorded.transcript.clone(), &job.recorded.others);
-    let mut replay = Arc::unwrap_or_clone(job.replay_device()?);
-    replay.faces =
-        vec![Arc::new(face.ok_or("its protocol cannot be replayed")?.with_login(client.login.clone()))];
+    let replay = if let Some(emulated) = &job.emulated {
+        emulated.device(&job.recorded.transcript, &client.login)
+    } else {
+        let face = ReplayFace::new(job.recorded.transcript.clone(), &job.recorded.others);
+        let face = face.ok_or("its protocol cannot be replayed")?.with_login(client.login.clone());
+        DeviceSpec { faces: vec![Arc::new(face)], ..Arc::unwrap_or_clone(job.replay_device()?) }
+    };
 
     let mut device =
         Device::new(Arc::new(replay).at_pace(Pace::slower(settings.slowdown)), &client.credentials, 1);
@@ -119,7 +127,7 @@ fn run_and_judge(
         let settings = job.command.as_ref().map_or(runner.settings, |client| client.settings());
         let run = ClientRunner { settings, credentials: &settings.credentials, ..*runner }.masked(run);
         let case = job.recorded.plain_case(&job.device, &job.subject);
-        let (verdict, plug) = judge(&job.recorded, &case, &run, settings.is_recorded_client);
+        let (verdict, plug) = judge(job, &case, &run, settings.is_recorded_client);
         let verdict = verdict.with_blocked(&output.blocked);
         ReplayedAction {
             verdict,
@@ -139,13 +147,18 @@ fn run_and_judge(
 }
 
 fn judge(
-    recorded: &RecordedAction,
+    job: &ReplayJob,
     case: &Case,
     run: &AgentRun,
     is_recorded_client: bool,
 ) -> (ActionVerdict, PlugVerdict) {
+    let recorded = &job.recorded;
+    if let Some(change) = job.emulated.as_ref().and_then(|emulated| emulated.find_change(run)) {
+        return (ActionVerdict::Differs(change), PlugVerdict::NoLie);
+    }
     let plug = if is_recorded_client { PlugVerdict::new(recorded, case, run) } else { PlugVerdict::NoLie };
-    let verdict = ActionVerdict::on_replay(recorded, run, &plug).for_command(recorded, run);
+    let verdict =
+        ActionVerdict::on_replay(recorded, run, &plug).for_command(recorded, run).require_job(recorded, run);
     (if is_recorded_client { verdict.require_evidence(run) } else { verdict }, plug)
 }
 

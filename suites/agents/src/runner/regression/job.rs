@@ -9,6 +9,7 @@ use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
 use super::call::OwnCall;
+use super::emulated_job::EmulatedJob;
 use crate::execution::admission::Admission;
 use crate::execution::client::ClientCommand;
 use crate::execution::discovery::AgentUnderTest;
@@ -33,6 +34,8 @@ pub struct ReplayJob {
     pub command: Option<Arc<dyn ClientCommand>>,
     /// The devices that were recorded in the same run of that command, and are served together with this one.
     pub rack: Vec<ReplayJob>,
+    /// The device that answers that command, unless the recording is replayed request by request.
+    pub emulated: Option<Arc<EmulatedJob>>,
 }
 
 /// What a replay does differently from the recording.
@@ -89,6 +92,7 @@ impl ReplayJob {
             recorded,
             command: None,
             rack: Vec::new(),
+            emulated: None,
         }
     }
 

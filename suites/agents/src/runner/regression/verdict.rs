@@ -45,6 +45,20 @@ impl ActionVerdict {
         Self::Differs(why)
     }
 
+    /// Withdraws a pass if the recorded command has failed before its first write. Any broken script would repeat that.
+    pub(super) fn require_job(self, recorded: &RecordedAction, run: &AgentRun) -> Self {
+        let has_written = recorded.timeline().is_some_and(|timeline| timeline.may_write());
+        if self != Self::AsRecorded || recorded.exit == 0 || recorded.has_worked() || has_written {
+            return self;
+        }
+        Self::Undecided(format!(
+            "the command failed when it was recorded (exit {}) and wrote nothing, so the same failure shows nothing; \
+             record a successful run{}",
+            recorded.exit,
+            quote_last_message(run)
+        ))
+    }
+
     /// Withdraws a pass if a command has also tried other hosts, sockets or device files, because nothing shows what it
     /// would have sent them.
     pub(super) fn with_blocked(self, blocked: &BlockedAttempts) -> Self {

@@ -11,10 +11,12 @@ use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, fits_masks, http};
 use fencelab_transcript::redact::OMITTED;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};
-use fencelab_wire::http::relay::WebServer;
+use fencelab_wire::http::relay::{WebServer, move_answers};
 use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comparable_form};
 
+use crate::credentials::Credentials;
 use crate::protocol::http::proofs::mask_computed;
+use crate::replay::ReplayLogin;
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::volatile::{VolatileWords, WordPairs};
 use crate::wording;
@@ -39,14 +41,14 @@ pub struct HttpExchange {
     /// The bytes of the answer, which are empty if there was none.
     pub(super) answer: Vec<u8>,
     /// The delay of the answer.
-    pub(super) delay: Duration,
+    pub(crate) delay: Duration,
     /// Whether the device disconnected after it.
     pub(super) hangs_up: bool,
 }
 
 /// What a client may send in the place of a mask that no name marks.
 #[derive(Debug, Default)]
-pub(super) struct ClientSecrets {
+pub(crate) struct ClientSecrets {
     /// It knows the lab's password and the client's own secrets.
     pub(super) masker: SecretMasker,
     /// Whether any other word will do, too.
@@ -54,6 +56,10 @@ pub(super) struct ClientSecrets {
 }
 
 impl ClientSecrets {
+    pub(crate) fn new(login: &ReplayLogin, credentials: &Credentials) -> Self {
+        Self { masker: login.masker(credentials), takes_any: login.takes_any_password }
+    }
+
     fn fits(&self, recorded: &[u8], actual: &[u8]) -> bool {
         let comparable = comparable_form(recorded);
         let actual_comparable = comparable_form(actual);
@@ -224,7 +230,7 @@ fn without_boundary(content: &[u8]) -> Vec<u8> {
 
 impl HttpExchange {
     /// Returns the method and the target.
-    pub(super) fn method_and_target(&self) -> (&str, &str) {
+    pub(crate) fn method_and_target(&self) -> (&str, &str) {
         let line = self.request_bytes.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let mut words = std::str::from_utf8(line).unwrap_or_default().split(' ');
         (words.next().unwrap_or_default(), words.next().unwrap_or_default())
@@ -257,7 +263,7 @@ impl HttpExchange {
             && responses.take_last().is_some_and(|(_, is_whole)| is_whole)
     }
 
-    pub(super) fn content(&self) -> Vec<u8> {
+    pub(crate) fn content(&self) -> Vec<u8> {
         let mut requests = RequestParser::default();
         requests.feed(&self.request_bytes);
         if let Ok(Some(request)) = requests.take() {
@@ -309,9 +315,54 @@ impl HttpExchange {
 
     /// Returns whether the recorded request has the field `Authorization`.
     pub(super) fn is_authorized(&self) -> bool {
-        self.request_bytes
-            .split(|byte| *byte == b'\n')
-            .any(|line| line.to_ascii_lowercase().starts_with(b"authorization:"))
+        self.has_field("authorization")
+    }
+
+    /// Returns whether the recorded request has a header field, whose name is given in lower case.
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        let mut lines = self.request_bytes.split(|byte| *byte == b'\n');
+        lines.any(|line| line.to_ascii_lowercase().starts_with(format!("{name}:").as_bytes()))
+    }
+
+    /// Returns the answer without its framing, even if masks have changed its length. `client` is a request and whether
+    /// it came over TLS. The links then lead to the server as that request names it.
+    pub(crate) fn response(&self, client: Option<(&Request, bool)>) -> Option<Response> {
+        let method = self.method_and_target().0;
+        let sites = client.and_then(|(request, is_tls)| self.sites(request, is_tls));
+        let moved = sites.map(|(recorded, own)| move_answers(&self.answer, method, &recorded, &own));
+
+        let mut responses = ResponseParser::default();
+        responses.feed(moved.as_ref().unwrap_or(&self.answer));
+        let mut response = responses.take(method).ok()?.or_else(|| Some(responses.take_last()?.0))?;
+        for name in ["content-length", "transfer-encoding", "connection"] {
+            response.headers.remove(name);
+        }
+        Some(response)
+    }
+
+    /// Returns whether a request to the same address has the recorded query and content, apart from the login.
+    pub(crate) fn is_repeated_at_same_address(
+        &self,
+        request: &Request,
+        is_tls: bool,
+        secrets: &ClientSecrets,
+    ) -> bool {
+        let (mut request, target) = (request.clone(), self.method_and_target().1);
+        if !target.contains('?') && !request.target.contains('?') {
+            target.clone_into(&mut request.target);
+        }
+        super::is_repeated_by(
+            self,
+            &request,
+            self.sites(&request, is_tls).as_ref(),
+            secrets,
+            &VolatileWords::default(),
+        )
+    }
+
+    /// Returns the server as the recorded client has named it, and as a request names it.
+    fn sites(&self, request: &Request, is_tls: bool) -> Option<(WebServer, WebServer)> {
+        self.site(is_tls).zip(WebServer::parse(is_tls, request.headers.get("host")?))
     }
 
     /// Returns whether a request with this content equals the recorded one, apart from the login.
@@ -368,7 +419,7 @@ impl HttpExchange {
     }
 
     /// Returns whether the device refused the login.
-    pub(super) fn is_refused(&self) -> bool {
+    pub(crate) fn is_refused(&self) -> bool {
         [b"HTTP/1.1 401", b"HTTP/1.0 401"].iter().any(|start| self.answer.starts_with(&start[..]))
     }
 }

@@ -6,7 +6,7 @@ use super::builtin::{BmcSettings, CommandInput, CommandResult};
 use crate::plant::{BootDevice, BootOverride, Plant};
 
 /// The parameter that holds the boot device (table 28-14).
-const BOOT_FLAGS: u8 = 5;
+pub(crate) const BOOT_FLAGS: u8 = 5;
 /// The bits of its first byte.
 const VALID: u8 = 0x80;
 const PERSISTENT: u8 = 0x40;
@@ -51,7 +51,7 @@ pub(super) fn set(input: &CommandInput<'_>, memory: &mut BmcSettings, plant: &mu
 }
 
 /// Returns the override that the data of a request sets, or `None` if the request is about another parameter.
-pub(super) fn override_in(data: &[u8]) -> Option<Option<BootOverride>> {
+pub(crate) fn override_in(data: &[u8]) -> Option<Option<BootOverride>> {
     let (parameter, value) = data.split_first()?;
     (parameter & 0x7f == BOOT_FLAGS && !value.is_empty()).then(|| decode(value))
 }

@@ -67,18 +67,18 @@ pub(super) type CommandResult = Result<Vec<u8>, CompletionCode>;
 
 impl Bmc {
     /// Returns the built-in answer, and the order to carry out unless a rule or a fault changes the answer.
+    /// `recorded` is what the real device has answered to the same request.
     pub(super) fn builtin(
         &mut self,
         now: Duration,
         face: &IpmiFace,
-        id: CommandId,
         request: &Request,
+        recorded: Option<Response>,
         context: &mut FaceContext<'_>,
     ) -> (Response, Option<PowerCommand>) {
         let IpmbController { plug, memory, .. } = &mut self.controller;
-        let plug = *plug;
+        let (plug, id) = (*plug, CommandId::from_netfn(request.netfn, request.command));
         let input = CommandInput { now, face, id, plug, data: &request.data };
-        let recorded = face.recorded.answer(request);
         let mut command = None;
         // The chassis commands and the ACPI power state depend on the plug, so their handlers come before
         // recorded answers. For any other command, a recorded answer comes first.

@@ -7,7 +7,6 @@ use fencelab_wire::ipmi::server::Received;
 use fencelab_wire::ipmi::{NetFn, Request};
 
 use super::boot_options;
-use crate::face::orders::AcceptedSetting;
 use crate::fault::RequestKind;
 use crate::plant::PowerCommand;
 use crate::protocol::ipmi::commands::{CommandId, command_name};
@@ -28,21 +27,20 @@ pub(crate) fn request_kind(request: &Request) -> RequestKind {
     }
 }
 
-/// Returns what a request sets, if it is a write of the standard that switches no plug.
+/// Returns whether a request is a write of the standard that switches no plug.
 ///
 /// Tools surround the boot flags with further boot options, and go on if those are refused. So only the flags count.
-pub(crate) fn setting(request: &Request) -> Option<String> {
+pub(crate) fn is_setting(request: &Request) -> bool {
     const WRITING_VERBS: [&str; 3] = ["set-", "clear-", "write-"];
 
     let carried = innermost(request);
     let request = carried.as_ref().map_or(request, |(carried, _)| carried);
     if (request.netfn, request.command) == (NetFn::CHASSIS, number::SET_SYSTEM_BOOT_OPTIONS) {
-        return boot_options::override_in(&request.data).map(AcceptedSetting::name_of_boot);
+        return boot_options::override_in(&request.data).is_some();
     }
     let id = CommandId { netfn: request.netfn.0, cmd: request.command };
     let name = command_name(id);
-    let is_write = WRITING_VERBS.iter().any(|verb| name.starts_with(verb)) && !id.is_session_layer();
-    is_write.then(|| format!("`{name}`"))
+    WRITING_VERBS.iter().any(|verb| name.starts_with(verb)) && !id.is_session_layer()
 }
 
 /// Returns the kind of a datagram that the session layer has decoded.

@@ -6,8 +6,7 @@ use fencelab_wire::http::{Request, Response};
 use serde_json::{Map, Value, json};
 
 use super::{RedfishService, answer, boot, lists};
-use crate::face::orders::AcceptedSetting;
-use crate::plant::{Plant, Plug};
+use crate::plant::Plant;
 use crate::protocol::redfish::address;
 
 const LED: &str = "IndicatorLED";
@@ -126,20 +125,6 @@ impl RedfishService {
             shown["@odata.etag"] = tag.into();
         }
         answer::resource(200, &shown)
-    }
-
-    /// Returns what a write has set, after it was accepted.
-    pub(super) fn name_of_setting(&self, request: &Request, plant: &Plant) -> String {
-        let path = self.face.content().resolve(&request.target);
-        let content: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        match self.boot_plug(&path).filter(|_| content.get("Boot").is_some()) {
-            Some(plug) if plant.plugs().len() > 1 => {
-                let boot = AcceptedSetting::name_of_boot(plant.boot_override(plug));
-                format!("{boot} for {}", plant.plugs().get(plug).map_or("", Plug::name))
-            }
-            Some(plug) => AcceptedSetting::name_of_boot(plant.boot_override(plug)),
-            None => format!("`{} {path}`", request.method),
-        }
     }
 
     /// Answers the action `InsertMedia` of the resource at this address.

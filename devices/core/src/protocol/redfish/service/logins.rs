@@ -30,6 +30,10 @@ pub(super) struct AccountStore {
     locked_until: Duration,
     /// The delay of the next answer.
     delay: Duration,
+    /// Whether each login is that of the first account, as for a command that keeps the password of the real device.
+    takes_any_login: bool,
+    /// Whether a request needs no login.
+    is_open: bool,
 }
 
 /// A user account of a Redfish service.
@@ -112,13 +116,20 @@ impl AccountStore {
             wrong_in_a_row: 0,
             locked_until: Duration::ZERO,
             delay: Duration::ZERO,
+            takes_any_login: face.job.as_ref().is_some_and(|job| job.script.options.login.takes_any_password),
+            is_open: face.job.as_ref().is_some_and(|job| job.is_open),
         }
     }
 
     /// Authenticates a request by its session token, or by name and password.
     pub(super) fn user(&mut self, now: Duration, request: &Request) -> Option<AuthenticatedUser> {
         self.expire(now);
+        let has_other_scheme =
+            request.headers.get("authorization").is_some_and(|it| !it.starts_with("Basic "));
         let name = match request.headers.get("x-auth-token") {
+            None if self.is_open || self.takes_any_login && has_other_scheme => {
+                self.accounts.first()?.user.clone()
+            }
             Some(token) => {
                 let session = self.sessions.iter_mut().find(|session| session.token == token)?;
                 session.last_used = now;
@@ -141,7 +152,8 @@ impl AccountStore {
         if now < self.locked_until {
             return None;
         }
-        let account = self.accounts.iter().find(fits);
+        let account =
+            self.accounts.iter().find(fits).or(self.accounts.first().filter(|_| self.takes_any_login));
         if account.is_some() {
             self.wrong_in_a_row = 0;
             return account;

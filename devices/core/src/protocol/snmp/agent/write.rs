@@ -47,10 +47,14 @@ impl SnmpAgent {
         let mut is_answered = true;
         for binding in &pdu.bindings {
             let row = spec.table.find(&binding.object).filter(|row| is_visible(&spec.table, *row, requester));
-            let checked = if is_absent && progress.op != RequestKind::Other {
-                Err(SnmpFailure::NoSuchInstance)
-            } else {
-                check(spec, requester, binding, row, context.plant)
+            let recorded = self.recorded_status(binding);
+            let checked = match recorded {
+                _ if is_absent && progress.op != RequestKind::Other => Err(SnmpFailure::NoSuchInstance),
+                Some(status) if status.is_ok() => {
+                    Ok(WriteEffect { orders: Vec::new(), keep: Some(binding.value.clone()) })
+                }
+                Some(status) => Err(SnmpFailure::Error(status)),
+                None => check(spec, requester, binding, row, context.plant),
             };
             let mut plan =
                 PlannedWrite { row, effect: WriteEffect::default(), handling: OrderHandling::default() };
@@ -60,7 +64,7 @@ impl SnmpAgent {
                 Ok(effect) => plan.effect = effect,
                 Err(failure) => answer.value = Err(failure),
             }
-            if !spec.rules.is_empty() {
+            if !spec.rules.is_empty() && recorded.is_none() {
                 match self.rule_for(spec, pdu, &mut answer, Some(&binding.value), context, progress) {
                     RuleResult::None => {}
                     RuleResult::Rule { handling, moves, is_silent } => {
@@ -81,15 +85,13 @@ impl SnmpAgent {
         }
 
         let fails = answers.iter().any(|answer| answer.value.is_err());
-        for (plan, binding) in planned.into_iter().zip(&pdu.bindings) {
+        self.tell_job(pdu, !fails && is_answered, progress, context);
+        for plan in planned {
             // A plug that a rule switches regardless of its answer is always switched. The rest is applied
             // only if all of it can be.
             let moves_anyway = plan.handling.moves();
             if (fails || !is_answered) && !moves_anyway {
                 continue;
-            }
-            if !fails && progress.op == RequestKind::Other {
-                context.note_setting(progress.now, format!("the Set of {}", binding.object));
             }
             for (plug, command) in plan.effect.orders {
                 let order = RequestKind::Command(command);

@@ -54,6 +54,11 @@ impl InstanceTable {
         Self { rows, prefixes }
     }
 
+    /// Returns a copy that also has those of `rows` whose identifiers are new.
+    pub(crate) fn with_further(&self, rows: impl Iterator<Item = InstanceRow>) -> Self {
+        Self::new(self.rows.iter().cloned().chain(rows).collect(), self.prefixes.clone())
+    }
+
     /// Returns all rows.
     #[must_use]
     pub fn rows(&self) -> &[InstanceRow] {

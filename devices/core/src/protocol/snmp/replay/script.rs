@@ -10,37 +10,37 @@ use serde_json::Value;
 
 /// An SNMP transcript, prepared for replay.
 #[derive(Debug, Default)]
-pub(super) struct SnmpScript {
-    pub(super) exchanges: Vec<SnmpExchange>,
+pub(crate) struct SnmpScript {
+    pub(crate) exchanges: Vec<SnmpExchange>,
     /// The versions that were used.
-    pub(super) versions: Vec<Version>,
+    pub(crate) versions: Vec<Version>,
     /// The users that sent requests, with their protocols.
-    pub(super) users: Vec<RecordedUser>,
+    pub(crate) users: Vec<RecordedUser>,
 }
 
 /// A user of SNMPv3, with the protocols that the recording shows.
 #[derive(Debug)]
-pub(super) struct RecordedUser {
-    pub(super) name: String,
-    pub(super) auth: Option<AuthProtocol>,
-    pub(super) privacy: Option<PrivProtocol>,
+pub(crate) struct RecordedUser {
+    pub(crate) name: String,
+    pub(crate) auth: Option<AuthProtocol>,
+    pub(crate) privacy: Option<PrivProtocol>,
 }
 
 /// A recorded SNMP request and its answer.
 #[derive(Debug)]
-pub(super) struct SnmpExchange {
+pub(crate) struct SnmpExchange {
     /// The line of the request, from 1.
-    pub(super) line: usize,
-    pub(super) request: Pdu,
+    pub(crate) line: usize,
+    pub(crate) request: Pdu,
     session: u32,
-    pub(super) at: Duration,
+    pub(crate) at: Duration,
     /// The answer and its delay, or `None` if there was none.
-    pub(super) answer: Option<(Pdu, Duration)>,
+    pub(crate) answer: Option<(Pdu, Duration)>,
 }
 
 impl SnmpExchange {
     /// Returns whether this is the recorded request. The request id is ignored, because it differs each time.
-    pub(super) fn matches_request(&self, request: &Pdu) -> bool {
+    pub(crate) fn matches_request(&self, request: &Pdu) -> bool {
         let Pdu { kind, request_id: _, error, index, bindings } = request;
         let recorded = &self.request;
         recorded.kind == *kind
@@ -52,7 +52,7 @@ impl SnmpExchange {
 
 impl SnmpScript {
     /// Prepares a transcript. Reports, traps and opaque datagrams are ignored.
-    pub(super) fn from_transcript(transcript: &Transcript) -> Self {
+    pub(crate) fn from_transcript(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.

@@ -1,0 +1,86 @@
+//! The answers of a BMC that has the [recording of a command](crate::replay::job) laid over it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_wire::ipmi::bridge::BridgedRequest;
+use fencelab_wire::ipmi::{CompletionCode, Request, Response};
+
+use super::Bmc;
+use crate::face::FaceContext;
+use crate::protocol::ipmi::job::role_of;
+use crate::replay::job::StepRole;
+
+/// What the recording says about a request.
+#[derive(Default)]
+pub(super) struct JobAnswer {
+    /// The answer that replaces the built-in one and that of any rule.
+    pub(super) response: Option<Response>,
+    /// The answer for a read whose recorded one is out of date, if there is no built-in one.
+    pub(super) last_resort: Option<Response>,
+    pub(super) delay: Duration,
+    /// The index of the recorded write.
+    write: Option<usize>,
+}
+
+impl Bmc {
+    pub(super) fn ask_job(&mut self, request: &Request) -> JobAnswer {
+        let address = self.controller.address;
+        let Some(job) = self.job.as_mut().filter(|_| !BridgedRequest::is_send_message(request)) else {
+            return JobAnswer::default();
+        };
+        let script = Arc::clone(&job.script);
+        let role = role_of(address, request, false);
+        job.note_request(role == StepRole::Look);
+
+        if let Some(index) = job.find_write(|it| it.is_repeated_by(address, request)) {
+            let step = &script.steps()[index];
+            // Whether a power command fits the state of the plug is for the emulator to say.
+            let holds = |it: &Response| {
+                !step.is_power()
+                    || !it.completion.is_ok() && it.completion != CompletionCode::NOT_IN_PRESENT_STATE
+            };
+            let response = step.exchange.response.clone().filter(holds);
+            return JobAnswer { response, last_resort: None, delay: job.delay_of(index), write: Some(index) };
+        }
+
+        let read = job.read(
+            &script,
+            |it| it.is_repeated_by(address, request),
+            |it| it.is_shown_by(address, request),
+        );
+        let Some(read) = read else { return JobAnswer::default() };
+        let mut answer = JobAnswer { delay: read.took, ..JobAnswer::default() };
+        let mut response = read.exchange.response.clone();
+        if read.missing.is_empty() && read.later.is_empty() {
+            answer.response =
+                response.filter(|_| role != StepRole::Look || script.options.has_recorded_power);
+            return answer;
+        }
+        // An answer ends with the value that was written.
+        for (response, write) in response.iter_mut().zip(read.missing.last()) {
+            let bytes = response.data.iter_mut().rev().zip(write.request.data.iter().rev());
+            bytes.take_while(|(shown, written)| **shown == **written).for_each(|(shown, _)| *shown = 0);
+        }
+        answer.last_resort = response;
+        answer
+    }
+
+    /// Notes how a request was answered in the end.
+    pub(super) fn tell_job(
+        &mut self,
+        now: Duration,
+        request: &Request,
+        answer: &JobAnswer,
+        is_accepted: bool,
+        context: &mut FaceContext<'_>,
+    ) {
+        let Some(job) = &mut self.job else { return };
+        match (answer.write, role_of(self.controller.address, request, false)) {
+            (Some(index), _) => job.note_write(now, index, is_accepted, context),
+            (None, StepRole::Setting(setting)) => job.note_unrecorded(now, setting, is_accepted, context),
+            (None, StepRole::Power { .. }) if is_accepted => job.note_other_power(),
+            (None, _) => {}
+        }
+    }
+}
