@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 
 use fencelab_base::address::split_port;
+use fencelab_exec::sandbox::OpenHost;
 
 #[derive(Clone, Debug)]
 pub(crate) struct AllowedHost {
@@ -25,7 +26,22 @@ impl FromStr for AllowedHost {
     }
 }
 
+impl std::fmt::Display for AllowedHost {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.port {
+            Some(port) if self.host.contains(':') => write!(f, "[{}]:{port}", self.host),
+            Some(port) => write!(f, "{}:{port}", self.host),
+            None => f.write_str(&self.host),
+        }
+    }
+}
+
 impl AllowedHost {
+    /// Returns the host as a sandbox opens it.
+    pub(crate) fn to_open(&self) -> OpenHost {
+        OpenHost { name: self.host.clone(), addresses: self.resolve(), port: self.port }
+    }
+
     /// Returns the addresses that the host has now. A command may get others for the same name.
     pub(crate) fn resolve(&self) -> Vec<IpAddr> {
         (self.host.as_str(), 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip()).collect()

@@ -10,7 +10,9 @@ use fencelab_common::exit::{ExitKind, VerbError};
 use fencelab_common::terminal::print_notice;
 use fencelab_exec::proxies;
 use fencelab_exec::sandbox::agents::{self, Openings};
-use fencelab_exec::sandbox::{Reach, Sandbox, SandboxError};
+use fencelab_exec::sandbox::{FileReach, Reach, Sandbox, SandboxError};
+
+use crate::allowed_host::AllowedHost;
 
 pub(crate) const HOST_NETWORK: &str = "--host-network";
 pub(crate) const ALLOW_SOCKET: &str = "--allow-socket";
@@ -30,6 +32,39 @@ pub(crate) struct NetworkArgs {
     /// The program can then reach whatever the server behind the socket can reach, including a real device.
     #[arg(long, value_name = "PATH", value_parser = parse_existing_path)]
     pub(crate) allow_socket: Vec<PathBuf>,
+}
+
+// The further options of the verbs that replay or test a user's command.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct CommandOpenings {
+    /// Let the command reach this host, for example a vault or a webhook. May be repeated.
+    ///
+    /// Each run of the command really contacts the host, and a test has some hundred runs. Never name a device here.
+    #[arg(long, value_name = "HOST[:PORT]", requires = "command")]
+    allow_host: Vec<AllowedHost>,
+    /// Keep the command's changes to this existing file or folder. All its other changes are discarded. May be repeated.
+    #[arg(long, value_name = "PATH", value_parser = parse_existing_path, requires = "command")]
+    allow_write: Vec<PathBuf>,
+}
+
+impl CommandOpenings {
+    /// Returns the options as another process of this program takes them.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let hosts = self.allow_host.iter().map(|host| ["--allow-host".to_owned(), host.to_string()]);
+        let paths =
+            self.allow_write.iter().map(|path| ["--allow-write".to_owned(), path.display().to_string()]);
+        hosts.chain(paths).flatten().collect()
+    }
+
+    /// Returns what a replayed or tested command may reach.
+    pub(crate) fn reach(&self, network: &NetworkArgs) -> Reach {
+        Reach {
+            hosts: self.allow_host.iter().map(AllowedHost::to_open).collect(),
+            files: FileReach::Private,
+            writable: self.allow_write.clone(),
+            ..network.reach_of_command()
+        }
+    }
 }
 
 fn parse_existing_path(text: &str) -> std::io::Result<PathBuf> {

@@ -12,6 +12,7 @@
 pub(crate) mod admission;
 pub(crate) mod agent_runner;
 pub mod arguments;
+mod background;
 pub(crate) mod client;
 mod client_process;
 pub(crate) mod connection;

@@ -39,7 +39,7 @@ pub use self::helper::run_helper;
 pub use self::layout::SandboxLayout;
 use self::namespaced::NamespacedSandbox;
 pub(crate) use self::namespaced::any_block_device;
-pub use self::reach::{FileReach, FixedDevice, HostWatch, NetworkReach, Reach};
+pub use self::reach::{FileReach, FixedDevice, HostWatch, NetworkReach, OpenHost, Reach};
 use crate::namespaces::HOW_TO_ALLOW;
 
 /// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
@@ -83,8 +83,8 @@ pub enum SandboxError {
     },
     /// A program with the machine's network cannot be kept from its real device.
     #[error(
-        "with --host-network, the command would reach the real device, because this machine has no filter for system \
-         calls ({0}); replace the device's address in the command with {{host}} and {{port}}"
+        "with --host-network or --allow-host, the command could reach real devices, because this machine has no filter \
+         for system calls ({0}); leave the option out, or run it on another machine"
     )]
     NoRedirect(String),
     /// The machine has no block device that could stand for those of the device.
@@ -236,6 +236,7 @@ impl Sandbox {
             Protection::None => BlockedAttempts::default(),
         };
         blocked.keep_other_names(&Vec::from_iter(self.reach.devices.iter().filter_map(|it| it.name.clone())));
+        blocked.device_ports.clone_from(&self.reach.device_ports);
         Ok(blocked)
     }
 
@@ -284,8 +285,7 @@ impl Protection {
         if reach.needs_namespaces() || reach.network == NetworkReach::Agents && agents::has_namespaces() {
             return Self::with_namespaces(folder, reach);
         }
-        // Only a filter can redirect one address and leave the rest of the network as it is.
-        if reach.network == NetworkReach::Host && !reach.devices.is_empty() {
+        if reach.has_part_of_network() {
             filtered::check_support().map_err(SandboxError::NoRedirect)?;
             return Self::with_filter(folder, reach);
         }

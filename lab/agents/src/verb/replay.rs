@@ -69,9 +69,11 @@ pub struct ReplayArgs {
     /// the command's options.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
+    #[command(flatten)]
+    openings: crate::network::CommandOpenings,
     /// The command to run against the recorded device. You can use the recorded command unchanged, with the real
     /// device's address and login. The command runs in a sandbox, which redirects that address to the replay
-    /// and keeps the command from all other hosts, sockets and devices.
+    /// and keeps the command from all other hosts, sockets and devices. Its changes to files are discarded.
     ///
     /// fencelab replaces {host} and {port} in the command's arguments with the replay's address. On a serial line,
     /// {path} becomes the replay's terminal. For recorded programs, {stand-ins} becomes the folder of the scripts
@@ -118,8 +120,11 @@ impl ReplayArgs {
     fn command_args(&self) -> CommandArgs<'_> {
         CommandArgs {
             listen: SocketAddr::new(self.listen, self.port),
-            is_tested: false,
-            ..CommandArgs::for_test(&self.command, self.credentials.as_deref(), self.folder.network())
+            ..CommandArgs::for_test(
+                &self.command,
+                self.credentials.as_deref(),
+                (self.folder.network(), &self.openings),
+            )
         }
     }
 

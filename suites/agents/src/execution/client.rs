@@ -24,6 +24,7 @@ use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::values::{ValueMasker, ValueSorter};
 
 use crate::execution::agent_runner::CaseClock;
+use crate::execution::background;
 use crate::execution::client_process::{ClientProcess, ClientStreams};
 use crate::execution::emulation::DeviceSnapshot;
 use crate::execution::known_runs::KnownRun;
@@ -337,7 +338,7 @@ impl ClientRunner<'_> {
         clock.timeout(longest - while_polling, child.wait()).await
     }
 
-    /// Runs the command to its end, and then ends all that it has started. Returns how and when it ended. `folder`
+    /// Runs the command and its background processes to their end, and then ends the idle ones. Returns how and when it ended. `folder`
     /// identifies the processes of this run.
     async fn call(
         &self,
@@ -363,9 +364,13 @@ impl ClientRunner<'_> {
             () = wait_after_divergence(devices), if !clock.is_virtual() && is_unattended => Ok(None),
             () = self.cutoff.wait() => return Err(ClientFailure::not_run(format!("{program} was interrupted"))),
         };
-        let ended = clock.now();
+        let mut ended = clock.now();
         let status = status.map_err(ClientFailure::Ungoverned)?.transpose()?;
         clock.settle().await.map_err(ClientFailure::Ungoverned)?;
+        if status.is_some() && !leftovers.running_programs().is_empty() {
+            let waiting = background::await_requests(&leftovers, devices, clock, self.limit.while_polling);
+            ended = clock.govern(None, waiting).await.map_err(ClientFailure::Ungoverned)?.unwrap_or(ended);
+        }
         child.end().await;
         drop(leftovers);
         // The device hears that the connections of the killed programs are closed.

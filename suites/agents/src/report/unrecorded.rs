@@ -44,8 +44,9 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         let blocked = command.blocked_attempts();
         if let Some(hosts) = blocked.host_list() {
             let message = format!(
-                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. If that is a \
-                 fallback device, record that device into the same folder. If it is a service such as a vault, add --host-network"
+                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. {}. A fallback \
+                 device can be recorded on its own into the same folder",
+                blocked.host_advice()
             );
             report.add_trouble(
                 UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),

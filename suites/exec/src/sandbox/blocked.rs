@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 pub const ADDRESS_WITHOUT_ROUTE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 pub(super) const DNS_PORT: u16 = 53;
+/// The ports of SSH, Telnet, SNMP and IPMI.
+const DEVICE_PORTS: [u16; 4] = [22, 23, 161, 623];
 /// The number of attempts of one kind that are kept, in case a program scans a network.
 pub(super) const ATTEMPT_LIMIT: usize = 64;
 /// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
@@ -26,6 +28,8 @@ pub struct BlockedAttempts {
     pub channels: BTreeSet<PathBuf>,
     /// The read-only files that a program has tried to change.
     pub changes: BTreeSet<PathBuf>,
+    /// The ports of the program's own devices.
+    pub device_ports: BTreeSet<u16>,
 }
 
 /// A host that a program could not reach.
@@ -71,6 +75,7 @@ impl BlockedAttempts {
         self.hosts.extend(hosts);
         self.channels.extend(other.channels.iter().cloned());
         self.changes.extend(other.changes.iter().cloned());
+        self.device_ports.extend(&other.device_ports);
     }
 
     /// Returns the other hosts as a list in words, unless there are none.
@@ -78,6 +83,27 @@ impl BlockedAttempts {
     pub fn host_list(&self) -> Option<String> {
         (!self.hosts.is_empty())
             .then(|| Vec::from_iter(self.hosts.iter().map(ToString::to_string)).join(", "))
+    }
+
+    /// Says what to do about the other hosts of a user's command. It never suggests opening one that may be a device.
+    #[must_use]
+    pub fn host_advice(&self) -> String {
+        const RECORD: &str = "record the command again with a --device for each device";
+        let may_be_device = |port| DEVICE_PORTS.contains(&port) || self.device_ports.contains(&port);
+        let options = self.hosts.iter().map(|host| match host {
+            OtherHost::Address(address) if !may_be_device(address.port()) => {
+                Some(format!("--allow-host {address}"))
+            }
+            OtherHost::Name(name) => Some(format!("--allow-host {}:PORT", name.escape_debug())),
+            _ => None,
+        });
+        match options.collect::<Option<Vec<_>>>() {
+            Some(options) => format!(
+                "If that is a further device, {RECORD}. If it is a service such as a vault, add {}; each run then really contacts it",
+                options.join(" ")
+            ),
+            None => format!("That may be a further device, so {RECORD}"),
+        }
     }
 
     /// Returns a sentence for the blocked sockets, and one for the blocked changes, if there were any.
@@ -88,7 +114,7 @@ impl BlockedAttempts {
         });
         let changes = first_paths(&self.changes).map(|paths| {
             format!(
-                "the command could not change {paths}, because without user namespaces all files are read-only except for $TMPDIR and the hidden files in $HOME; let it write to $TMPDIR, or allow user namespaces (docs/reference/sandbox.md)"
+                "the command could not change {paths}, because without user namespaces all files are read-only except for $TMPDIR, relative paths in the current folder and the hidden files in $HOME; let it write there, add --allow-write PATH, or allow user namespaces (docs/reference/sandbox.md)"
             )
         });
         channels.into_iter().chain(changes).collect()
@@ -174,6 +200,19 @@ mod tests {
     fn a_name_that_only_begins_like_the_device_is_another_host() {
         assert_eq!(other_names("pdu.rack2.example", "pdu.rack1.example"), "pdu.rack2.example");
         assert_eq!(other_names("pdu.rack2.example", "pdu"), "pdu.rack2.example");
+    }
+
+    #[test]
+    fn a_possible_device_is_never_to_be_opened() {
+        let advice = |hosts: &[&str]| {
+            let hosts = hosts.iter().map(|it| OtherHost::Address(it.parse().unwrap())).collect();
+            BlockedAttempts { hosts, device_ports: [8000].into(), ..BlockedAttempts::default() }.host_advice()
+        };
+
+        assert!(advice(&["192.0.2.9:8200"]).contains("--allow-host 192.0.2.9:8200; each run"));
+        for device in ["192.0.2.2:623", "192.0.2.2:8000"] {
+            assert!(!advice(&["192.0.2.9:8200", device]).contains("--allow-host"), "{device}");
+        }
     }
 
     #[test]

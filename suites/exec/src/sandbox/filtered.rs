@@ -13,6 +13,7 @@ mod file_rules;
 mod listener;
 mod network_policy;
 pub(crate) mod observing;
+mod outside_waits;
 mod policy;
 mod private_home;
 mod supervisor;
@@ -88,7 +89,7 @@ impl FilteredSandbox {
             if reach.network == NetworkReach::Agents { agents::reach().network } else { reach.network };
         let sockets = match (network, reach.devices.first()) {
             (_, Some(_)) => Some(Arc::new(SocketList::with_redirects())),
-            (NetworkReach::Host, None) => None,
+            (NetworkReach::Host, None) if reach.device_ports.is_empty() => None,
             (NetworkReach::Own(HostWatch::BeyondLoopback), None) => Some(Arc::clone(&AGENT_SOCKETS)),
             (_, None) => Some(Arc::default()),
         };
@@ -99,9 +100,14 @@ impl FilteredSandbox {
         let is_redirected = !reach.devices.is_empty() || !wrappers.is_empty();
         let has_library = is_redirected || reach.layout().is_none() && suits_programs(folder);
         let is_read_only = matches!(reach.files, FileReach::Private);
-        let homes = if is_read_only { PrivateHomes::create(folder)? } else { PrivateHomes::default() };
+        let homes = if is_read_only {
+            PrivateHomes::create(folder, reach.writable_paths())?
+        } else {
+            PrivateHomes::default()
+        };
         plan.variables
             .extend(homes.of_variable.iter().map(|home| ("HOME".to_owned(), home.view.clone().into())));
+        plan.current = homes.of_current.as_ref().map(|current| current.view.clone().into());
         let account = match &homes.of_account {
             Some(home) => {
                 HomeLibrary::install(folder)?.map(|it| (home.view.clone().into(), it.preload_after(None)))
@@ -125,8 +131,9 @@ impl FilteredSandbox {
         // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
         fencelab_base::process::adopt_orphans()?;
         let policy = FilterPolicy {
-            network: NetworkPolicy::new(network, &reach.devices, sockets.clone().unwrap_or_default()),
+            network: NetworkPolicy::new(network, reach, sockets.clone().unwrap_or_default()),
             files,
+            services: reach.services.clone(),
         };
         let (supervisor, _running) = Supervisor::start(folder, policy)?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));

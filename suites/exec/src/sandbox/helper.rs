@@ -72,6 +72,10 @@ fn enter(
     join(namespaces)?;
 
     command.envs(stored.unwrap_or_default()).envs(plan.variables);
+    if let Some(current) = &plan.current {
+        step("entering the copy of the current folder", std::env::set_current_dir(current))?;
+        command.env("PWD", current);
+    }
     match plan.nested_ids.filter(|_| !is_for_forks) {
         Some(UserIds::Root) => become_root_of_new_namespace(OWN_PROCESS)?,
         Some(UserIds::Same) => keep_ids_in_new_namespace()?,

@@ -30,6 +30,8 @@ pub(super) struct EntryPlan {
     pub(super) filter: Option<FilterPlan>,
     /// Whether the namespaces have a watch for hidden sockets, named pipes and device files.
     pub(super) has_watch: bool,
+    /// The private copy of the current folder, in which the program starts.
+    pub(super) current: Option<OsString>,
     pub(super) variables: Vec<(String, OsString)>,
 }
 

@@ -1,7 +1,7 @@
 //! The value that says what a program may reach.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -42,6 +42,10 @@ pub struct Reach {
     pub network: NetworkReach,
     /// The devices that the program addresses by their own addresses or ports, so that it has to be redirected.
     pub devices: Vec<FixedDevice>,
+    /// The ports of its devices. They stay closed on all other hosts, even with the machine's network.
+    pub device_ports: BTreeSet<u16>,
+    /// The hosts that it may reach anyway.
+    pub hosts: Vec<OpenHost>,
     /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
     pub has_all_sockets: bool,
     /// Whether its attempts to use the others are [noted](super::Sandbox::blocked) in namespaces too. That needs a filter,
@@ -53,8 +57,12 @@ pub struct Reach {
     pub keeps_descriptors: bool,
     /// The sockets, named pipes and device files that it may use anyway. A folder stands for all that is below it.
     pub allowed: Vec<PathBuf>,
+    /// Those among them behind which a service may take real time to answer.
+    pub services: Vec<PathBuf>,
     /// Its files.
     pub files: FileReach,
+    /// The files and folders whose changes are kept although the others are [private](FileReach::Private).
+    pub writable: Vec<PathBuf>,
     /// The files of trusted certificates in which the lab's authority replaces all others.
     pub bundles: BTreeSet<PathBuf>,
     /// Files that appear in the place of others, as pairs of the file and the place.
@@ -87,6 +95,23 @@ pub enum HostWatch {
     BeyondLoopback,
     /// None.
     Nothing,
+}
+
+/// A host that the user has declared to be no device.
+#[derive(Clone, Debug)]
+pub struct OpenHost {
+    /// Its name or its address, as the user has given it.
+    pub name: String,
+    /// Its addresses. The name leads to them without a lookup.
+    pub addresses: Vec<IpAddr>,
+    /// Without a port, all ports are open.
+    pub port: Option<u16>,
+}
+
+impl OpenHost {
+    pub(super) fn has(&self, peer: SocketAddr) -> bool {
+        self.addresses.contains(&peer.ip().to_canonical()) && self.port.is_none_or(|port| port == peer.port())
+    }
 }
 
 /// A device as a program knows it.
@@ -122,7 +147,7 @@ pub enum FileReach {
     #[default]
     Shared,
     /// It reads them, and its changes are discarded. Without namespaces it can write only to a temporary folder,
-    /// and to the hidden files of a private home.
+    /// to a private copy of the current folder, and to the hidden files of a private home.
     Private,
     /// It sees neither the user's home nor other secrets.
     Hidden(Box<SandboxLayout>),
@@ -133,9 +158,10 @@ impl Reach {
     #[must_use]
     pub fn of_command(has_host_network: bool, allowed: &[PathBuf]) -> Self {
         let ssh_agent = std::env::var_os("SSH_AUTH_SOCK").map(PathBuf::from);
+        let services = allowed.iter().flat_map(fs::canonicalize).collect();
         let allowed = allowed.iter().cloned().chain(ssh_agent).chain(own_terminals()).collect();
         let network = if has_host_network { NetworkReach::Host } else { NetworkReach::default() };
-        Self { network, allowed, notes_channels: true, blocks_signals: true, ..Self::default() }
+        Self { network, allowed, services, notes_channels: true, blocks_signals: true, ..Self::default() }
     }
 
     /// Returns whether there is nothing to protect or to redirect.
@@ -144,6 +170,16 @@ impl Reach {
             && self.has_all_sockets
             && self.devices.is_empty()
             && self.replacements.is_empty()
+    }
+
+    /// Returns whether the program reaches some hosts of the machine's network, but not all. Only a filter can do that.
+    pub(super) fn has_part_of_network(&self) -> bool {
+        let has_exceptions = !self.devices.is_empty() || !self.device_ports.is_empty();
+        self.network == NetworkReach::Host && has_exceptions || !self.hosts.is_empty()
+    }
+
+    pub(super) fn writable_paths(&self) -> Vec<PathBuf> {
+        self.writable.iter().flat_map(fs::canonicalize).collect()
     }
 
     pub(super) fn may_signal(&self) -> bool {
@@ -172,6 +208,7 @@ impl Reach {
 
     pub(super) fn has_own_hosts(&self) -> bool {
         self.devices.iter().any(|device| device.name.is_some())
+            || !self.hosts.is_empty()
             || self.layout().is_some_and(|layout| layout.has_own_hosts)
     }
 
@@ -181,7 +218,9 @@ impl Reach {
             fs::write(folder.join(AUTHORITY_FILE), fencelab_serve::authority_certificate()?)?;
         }
         let mut lines = None;
-        for (name, address) in self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address))) {
+        let open = self.hosts.iter().filter_map(|it| Some((&it.name, *it.addresses.iter().min()?)));
+        let devices = self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address)));
+        for (name, address) in open.chain(devices) {
             let others = lines.unwrap_or_else(|| fs::read_to_string("/etc/hosts").unwrap_or_default());
             lines = Some(hosts_file(name, address, &others));
         }

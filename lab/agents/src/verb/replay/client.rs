@@ -94,7 +94,8 @@ impl TranscriptClient {
             blocked.host_list().filter(|_| !matches!(replayed.verdict, ActionVerdict::Undecided(_)))
         {
             row.notes.push(format!(
-                "the command also tried to reach {hosts}, which fencelab blocked; if it needs a service there, add --host-network"
+                "the command also tried to reach {hosts}, which fencelab blocked. {}",
+                blocked.host_advice()
             ));
         }
         let has_sent_other_request =

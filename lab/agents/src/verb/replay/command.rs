@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use fencelab_common::exit::{ExitKind, VerbError};
 use fencelab_devices::{DeviceLogin, ReplayFace};
-use fencelab_exec::sandbox::FileReach;
 use fencelab_recorder::run::{CommandInput, RecordedCommand};
 use fencelab_suites::model::stored_call::is_plain_name;
 use fencelab_suites::replay::RunError;
@@ -22,7 +21,7 @@ use super::launch::RackClient;
 use super::login::{self, AcceptedLogin};
 use super::route::{ANY_PORT, ClientRoute};
 use super::sandbox::place_in_dev;
-use crate::network::NetworkArgs;
+use crate::network::{CommandOpenings, NetworkArgs};
 use crate::report::replayed_actions::{ReplayRow, RowResult};
 use crate::serial_port;
 
@@ -37,8 +36,7 @@ pub(crate) struct CommandArgs<'a> {
     pub(super) network: &'a NetworkArgs,
     /// The address of `--listen` and `--port`.
     pub(super) listen: SocketAddr,
-    /// Whether it runs many times, and so must leave the user's files alone.
-    pub(super) is_tested: bool,
+    pub(super) openings: &'a CommandOpenings,
 }
 
 impl<'a> CommandArgs<'a> {
@@ -46,9 +44,9 @@ impl<'a> CommandArgs<'a> {
     pub(crate) fn for_test(
         words: &'a [String],
         credentials: Option<&'a Path>,
-        network: &'a NetworkArgs,
+        (network, openings): (&'a NetworkArgs, &'a CommandOpenings),
     ) -> Self {
-        Self { words, credentials, network, listen: ANY_PORT, is_tested: true }
+        Self { words, credentials, network, listen: ANY_PORT, openings }
     }
 }
 
@@ -267,11 +265,8 @@ impl<'a> UserCommand<'a> {
             }
         }
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
-        let mut reach = self.args.network.reach_of_command();
+        let mut reach = self.args.openings.reach(self.args.network);
         reach.replacements.clone_from(&self.replacements);
-        if self.args.is_tested {
-            reach.files = FileReach::Private;
-        }
         Ok(CommandText { words, input, has_piped_options, reach })
     }
 }

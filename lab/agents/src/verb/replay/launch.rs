@@ -33,7 +33,8 @@ impl RackClient {
         let mut routes = Vec::from_iter(clients.iter().map(|client| client.route.clone()));
         let first = &clients[0];
         if routes.len() > 1
-            || first.settings.has_host_network && !first.text.words.concat().contains("{host}")
+            || (first.settings.has_host_network || !first.text.reach.hosts.is_empty())
+                && !first.text.words.concat().contains("{host}")
         {
             give_names_own_addresses(&mut routes);
         }
@@ -89,6 +90,9 @@ impl RackClient {
 
         for (client, route) in self.clients.iter().zip(&self.routes) {
             sandbox::lead_to_replay(&mut reach, route, client.face.transport(), &first.text.words);
+            if client.face.programs().is_empty() && !route.is_shared() {
+                reach.device_ports.insert(client.face.default_port());
+            }
         }
         let ssh = self.uses(FaceTransport::Ssh).then(|| SshWrapper::new(self.settings().has_host_network));
         let ssh = ssh.transpose().or_exit(ExitKind::System)?;

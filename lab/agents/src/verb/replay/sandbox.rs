@@ -23,7 +23,11 @@ pub(super) fn lead_to_replay(
     let ClientRoute::Redirected { address, name } = route else { return };
     reach.devices.push(FixedDevice { name: name.clone(), address: address.ip() });
     // A service on the machine's network has a certificate of the usual authorities.
-    if transport == FaceTransport::Tls && reach.network != NetworkReach::Host && reach.bundles.is_empty() {
+    if transport == FaceTransport::Tls
+        && reach.network != NetworkReach::Host
+        && reach.hosts.is_empty()
+        && reach.bundles.is_empty()
+    {
         reach.bundles = bundles_of(&named_programs(words));
     }
 }

@@ -193,8 +193,8 @@ fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
     let blocked = &run.output.blocked;
     let words = match blocked.host_list() {
         Some(hosts) => format!(
-            "the command was not tested, because it also tries to reach {hosts}. If that is a second device, record the \
-             command with a --device for each, and test their folder. If it is a service such as a vault, add --host-network"
+            "the command was not tested, because it also tries to reach {hosts}. {}",
+            blocked.host_advice()
         ),
         None if blocked.changes.is_empty() && blocked.channels.is_empty() => return Ok(()),
         // No case could be judged, because the blocked attempt may supply an exit code that the script forgets.

@@ -16,6 +16,7 @@ use fencelab_suites::{CommandPromise, Plan, Suite, TestedCommand, TestedDevice};
 use super::TestArgs;
 use super::rack::{RecordedRack, WorkingCommand};
 use crate::credentials::arguments;
+use crate::network::CommandOpenings;
 use crate::verb::replay::{self, CommandArgs};
 
 const NO_WAIT: &str = "--no-wait";
@@ -36,6 +37,8 @@ pub(crate) struct RecordedCommandArgs {
     /// Do not require the command to wait for the result. Its success then means only that each device has accepted each write.
     #[arg(long, requires = "command")]
     no_wait: bool,
+    #[command(flatten)]
+    openings: CommandOpenings,
     /// A script or playbook to test in place of an agent. Name its recording, or a folder of recordings, in place of a device.
     ///
     /// The command runs unchanged, some hundred times, in the same sandbox as in a replay. Its changes to files are discarded.
@@ -52,7 +55,7 @@ pub(crate) struct RecordedCommandArgs {
 
 /// Turns a plan into that for the command.
 pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
-    let RecordedCommandArgs { credentials, no_wait, command: words } = &args.recorded;
+    let RecordedCommandArgs { credentials, no_wait, openings, command: words } = &args.recorded;
     let ([path], [] | [_]) = (args.devices.as_slice(), args.device.as_slice()) else {
         let words = "name one recording or one folder before `--`, as in `fencelab test off.jsonl -- ./power.sh off`, \
                      and at most one --device";
@@ -62,7 +65,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let folder = scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
 
     let network = &args.search.given.network;
-    let command_args = CommandArgs::for_test(words, credentials.as_deref(), network);
+    let command_args = CommandArgs::for_test(words, credentials.as_deref(), (network, openings));
     let recordings = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
     let only = args.device.first().map(String::as_str);
     let names = Vec::from_iter(recordings.iter().map(|it| it.name.as_str()));
@@ -96,12 +99,13 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     plan.agents.clear();
     plan.subjects = vec![Arc::new(subject)];
     plan.suites = vec![Suite::Properties];
-    // Runs share nothing, except for the services that these options open.
-    if !network.words().is_empty() {
+    // Runs share nothing, except for the services and files that these options open.
+    if !network.words().is_empty() || !openings.words().is_empty() {
         plan.concurrency = 1;
     }
     plan.again
         .extend(credentials.iter().flat_map(|file| ["--credentials".to_owned(), file.display().to_string()]));
+    plan.again.extend(openings.words());
     plan.again.extend(no_wait.then(|| NO_WAIT.to_owned()));
     Ok(())
 }

@@ -69,8 +69,8 @@ impl ActionVerdict {
             return blocked.describe_paths().into_iter().next().map_or(self, Self::Undecided);
         };
         Self::Undecided(format!(
-            "the command also tried to reach {hosts}, and the recording does not cover that. If that is a second \
-             device, record the command again with a --device for each. If it is a service such as a vault, add --host-network"
+            "the command also tried to reach {hosts}, and the recording does not cover that. {}",
+            blocked.host_advice()
         ))
     }
 

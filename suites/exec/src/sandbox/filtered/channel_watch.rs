@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, PipeWriter};
 use std::net::IpAddr;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -21,6 +21,7 @@ use nix::libc;
 use super::caller::{Caller, IpProtocol, Peer};
 use super::file_policy::{NAME_CACHE, is_special, names_descriptor};
 use super::listener::{Answer, Question};
+use super::outside_waits::OutsideWaits;
 use super::supervisor::{self, Policy, Supervisor};
 use super::{LIBRARY, LIBRARY_FILE, add_library, calls, check_listener};
 use crate::sandbox::blocked::ATTEMPT_LIMIT;
@@ -56,7 +57,13 @@ impl ChannelWatch {
         let namespace = namespace_of(Caller(keeper))?;
         let devices = reach.devices.iter().map(|device| device.address).collect();
         let pingable = (reach.watch() == HostWatch::Every).then_some(devices);
-        let (supervisor, _running) = Supervisor::start(folder, WatchPolicy { namespace, pingable })?;
+        let policy = WatchPolicy {
+            namespace,
+            pingable,
+            services: reach.services.clone(),
+            waits: OutsideWaits::default(),
+        };
+        let (supervisor, _running) = Supervisor::start(folder, policy)?;
         lock(&ATTEMPTS).insert(namespace, BlockedAttempts::default());
         Ok(Self { namespace, supervisor, _running })
     }
@@ -92,6 +99,9 @@ struct WatchPolicy {
     namespace: u64,
     /// The addresses besides loopback that answer a ping, if pings to the others are noted.
     pingable: Option<Vec<IpAddr>>,
+    /// The sockets and pipes that lead to services outside.
+    services: Vec<PathBuf>,
+    waits: OutsideWaits,
 }
 
 impl WatchPolicy {
@@ -113,6 +123,7 @@ impl WatchPolicy {
 impl Policy for WatchPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
         let caller = Caller(question.thread);
+        note_service(&mut self.waits, &self.services, question);
         let host = match read_target(caller, question) {
             Ok(Peer::Path(path)) => {
                 let Some(hidden) = hidden_channel(caller, &path) else { return Answer::Allow };
@@ -133,8 +144,30 @@ impl Policy for WatchPolicy {
         Answer::Allow
     }
 
+    fn awaits_service(&self) -> bool {
+        self.waits.is_waiting()
+    }
+
     fn blocked(&self) -> BlockedAttempts {
         lock(&ATTEMPTS).get(&self.namespace).cloned().unwrap_or_default()
+    }
+}
+
+/// Notes a call that uses one of the sockets and named pipes in `services`, or that turns to the network afterwards.
+pub(super) fn note_service(waits: &mut OutsideWaits, services: &[PathBuf], question: &Question) {
+    if services.is_empty() {
+        return;
+    }
+    let (caller, socket) = (Caller(question.thread), question.arguments[0] as i32);
+    let real = match read_target(caller, question) {
+        Ok(Peer::Path(path)) => path.canonicalize().unwrap_or(path),
+        Ok(Peer::Ip(_)) => return waits.note_socket(caller, socket, false),
+        _ => return,
+    };
+    match real.metadata().ok().filter(|_| services.iter().any(|service| real.starts_with(service))) {
+        Some(file) if file.file_type().is_fifo() => waits.note_pipe(caller, &real),
+        Some(file) if file.file_type().is_socket() => waits.note_socket(caller, socket, true),
+        _ => {}
     }
 }
 

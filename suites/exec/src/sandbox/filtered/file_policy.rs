@@ -43,6 +43,7 @@ pub(super) struct FilePolicy {
     own_folder: PathBuf,
     homes: PrivateHomes,
     allowed: BTreeSet<PathBuf>,
+    writable: Vec<PathBuf>,
     /// Each file that is opened in the place of another, with the given and the real path of that place.
     replacements: Vec<(PathBuf, [PathBuf; 2])>,
     /// The names of those places. They spare nearly every open for reading the search for its real path.
@@ -69,6 +70,7 @@ impl FilePolicy {
             own_folder: channels::own_folder().unwrap_or_else(|| folder.to_owned()),
             homes,
             allowed: reach.allowed_paths(),
+            writable: reach.writable_paths(),
             replaced_names: places.filter_map(|place| place.file_name()).map(Into::into).collect(),
             replacements,
             announced_channels: Vec::new(),
@@ -261,6 +263,9 @@ impl FilePolicy {
     }
 
     fn change(&mut self, real: PathBuf) -> Answer {
+        if self.writable.iter().any(|path| real.starts_with(path)) {
+            return Answer::Allow;
+        }
         let real = self.homes.read_only_original(&real).unwrap_or(real);
         let is_semaphore = real.as_os_str().as_encoded_bytes().starts_with(SEMAPHORES.as_bytes());
         let is_terminal = real.starts_with(TERMINALS);

@@ -22,6 +22,7 @@ pub(super) fn for_reach(reach: &Reach) -> io::Result<FileRules> {
     // The supervisor decides which of the terminals a program may open.
     rules.writable.extend(DEVICES.into_iter().chain(["/dev/ptmx", "/dev/pts"]).map(Into::into));
     rules.writable.extend(reach.allowed_paths().into_iter().map(Into::into));
+    rules.writable.extend(reach.writable_paths().into_iter().map(Into::into));
     if layout.is_some_and(|layout| layout.is_restricted()) {
         for path in visible.chain(secrets::system_folders()).flat_map(fs::canonicalize) {
             if path.parent().is_some() {

@@ -10,8 +10,9 @@ use nix::errno::Errno;
 
 use super::caller::{Caller, IpProtocol};
 use super::listener::Answer;
+use super::outside_waits::OutsideWaits;
 use crate::sandbox::blocked::{ADDRESS_WITHOUT_ROUTE, ATTEMPT_LIMIT, DNS_PORT, asked_name};
-use crate::sandbox::{FixedDevice, HostWatch, NetworkReach, OtherHost};
+use crate::sandbox::{FixedDevice, HostWatch, NetworkReach, OpenHost, OtherHost, Reach};
 
 /// The ports to which the resolver and ping connect a socket only to learn their own address.
 const PROBE_PORTS: [u16; 2] = [0, 1025];
@@ -26,6 +27,9 @@ pub(super) struct NetworkPolicy {
     sockets: Arc<SocketList>,
     /// The addresses of the real device, which stay closed with the machine's network too.
     device: Vec<IpAddr>,
+    device_ports: BTreeSet<u16>,
+    hosts: Vec<OpenHost>,
+    pub(super) waits: OutsideWaits,
     /// The inodes of the sockets that the programs have bound or have sent datagrams from.
     own_sockets: BTreeSet<u64>,
     /// The ports of loopback that have led to the device or to a program's own server. A client may try one too early, or on ::1 first.
@@ -44,11 +48,12 @@ struct MisledSocket {
 }
 
 impl NetworkPolicy {
-    pub(super) fn new(reach: NetworkReach, devices: &[FixedDevice], sockets: Arc<SocketList>) -> Self {
+    pub(super) fn new(reach: NetworkReach, whole: &Reach, sockets: Arc<SocketList>) -> Self {
+        let devices = &whole.devices;
         let names = devices
             .iter()
             .filter_map(|device| device.name.as_deref())
-            .filter(|_| reach == NetworkReach::Host);
+            .filter(|_| whole.has_part_of_network());
         let resolved = names.flat_map(|name| (name, 0).to_socket_addrs()).flatten().map(|it| it.ip());
         let addresses = devices.iter().map(|device| device.address).chain(resolved);
         Self {
@@ -57,6 +62,9 @@ impl NetworkPolicy {
             device: addresses
                 .filter(|it| !it.is_loopback() || FixedDevice::is_address_of_name(*it))
                 .collect(),
+            device_ports: whole.device_ports.clone(),
+            hosts: whole.hosts.clone(),
+            waits: OutsideWaits::default(),
             own_sockets: BTreeSet::new(),
             open_ports: BTreeSet::new(),
             misled: BTreeMap::new(),
@@ -108,6 +116,8 @@ impl NetworkPolicy {
             }
         }
         if self.is_open(protocol, peer) {
+            let kind = if protocol == IpProtocol::Udp { SocketKind::Udp } else { SocketKind::Tcp };
+            self.waits.note_socket(caller, socket, !self.sockets.has(kind, peer) && self.is_open_host(peer));
             return Ok(Answer::Allow);
         }
 
@@ -162,7 +172,7 @@ impl NetworkPolicy {
             IpProtocol::Tcp => (SocketKind::Tcp, ["tcp", "tcp6"]),
             IpProtocol::Udp => (SocketKind::Udp, ["udp", "udp6"]),
             IpProtocol::Icmp => {
-                return peer.ip().is_loopback() || self.has_host_network() && !self.is_real_device(peer);
+                return peer.ip().is_loopback() || self.is_open_host(peer) && !self.is_real_device(peer);
             }
             IpProtocol::Other => return self.has_host_network() && !self.is_real_device(peer),
         };
@@ -176,7 +186,7 @@ impl NetworkPolicy {
         if self.is_real_device(peer) {
             return false;
         }
-        if self.has_host_network() {
+        if self.is_open_host(peer) {
             return true;
         }
         let is_own_server =
@@ -185,9 +195,14 @@ impl NetworkPolicy {
         is_own_server
     }
 
+    fn is_open_host(&self, peer: SocketAddr) -> bool {
+        self.has_host_network() && !self.device_ports.contains(&peer.port())
+            || self.hosts.iter().any(|host| host.has(peer))
+    }
+
     fn is_real_device(&self, peer: SocketAddr) -> bool {
         let is_shown = self.sockets.redirects().iter().any(|redirect| redirect.shown == peer);
-        is_shown || self.has_host_network() && self.device.contains(&peer.ip())
+        is_shown || (self.has_host_network() || !self.hosts.is_empty()) && self.device.contains(&peer.ip())
     }
 
     /// Returns whether a socket of the programs has this port, and no other server does, on any address.
@@ -245,7 +260,9 @@ impl NetworkPolicy {
                     self.note(OtherHost::Name(name));
                 }
             }
-            _ if peer.ip().is_loopback() && self.reach != NetworkReach::Own(HostWatch::Every) => {}
+            _ if peer.ip().is_loopback()
+                && self.reach != NetworkReach::Own(HostWatch::Every)
+                && !self.device_ports.contains(&peer.port()) => {}
             _ => self.note(OtherHost::Address(peer)),
         }
         Ok(())

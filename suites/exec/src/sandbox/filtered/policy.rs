@@ -1,11 +1,13 @@
 //! Decides about each call of the programs in a sandbox that has no namespaces.
 
 use std::io;
+use std::path::PathBuf;
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::caller::{Caller, Peer};
+use super::channel_watch::note_service;
 use super::file_policy::FilePolicy;
 use super::listener::{Answer, Question};
 use super::network_policy::NetworkPolicy;
@@ -20,10 +22,13 @@ const MESSAGE_LIMIT: u64 = 1024;
 pub(super) struct FilterPolicy {
     pub(super) network: NetworkPolicy,
     pub(super) files: FilePolicy,
+    /// The sockets and pipes that lead to services outside.
+    pub(super) services: Vec<PathBuf>,
 }
 
 impl Policy for FilterPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
+        note_service(&mut self.network.waits, &self.services, question);
         self.decide(question).unwrap_or_else(|error| {
             // Any other error means that the arguments are invalid, or that the caller has ended.
             if error.kind() == io::ErrorKind::PermissionDenied {
@@ -36,6 +41,10 @@ impl Policy for FilterPolicy {
                     .map_or(Errno::EBADF, Errno::from_raw),
             )
         })
+    }
+
+    fn awaits_service(&self) -> bool {
+        self.network.waits.is_waiting()
     }
 
     fn blocked(&self) -> BlockedAttempts {

@@ -30,6 +30,11 @@ pub(super) trait Policy: Debug + Send {
 
     /// Returns what the programs have tried in vain so far.
     fn blocked(&self) -> BlockedAttempts;
+
+    /// Returns whether a program waits for a service outside.
+    fn awaits_service(&self) -> bool {
+        false
+    }
 }
 
 #[derive(Debug)]
@@ -108,6 +113,7 @@ impl CallFilter for Supervisor {
         let sources = state.listeners.iter().map(AsFd::as_fd).chain([self.arrivals.as_fd()]);
         let events = poll_all(sources, PollTimeout::ZERO);
         events.is_empty()
+            || state.policy.awaits_service()
             || events.iter().any(|events| events.intersects(PollFlags::POLLIN | PollFlags::POLLERR))
     }
 }

@@ -40,6 +40,8 @@ pub(super) struct PrivateFiles {
     own: Option<OsString>,
     /// The sockets and pipes that stay connected.
     allowed: Vec<OsString>,
+    /// The files and folders whose changes are kept.
+    writable: Vec<OsString>,
 }
 
 impl PrivateFiles {
@@ -50,6 +52,7 @@ impl PrivateFiles {
         Self {
             current: std::env::current_dir().unwrap_or_default().into(),
             usual: usual.map(Into::into).collect(),
+            writable: reach.writable_paths().into_iter().map(Into::into).collect(),
             own: channels::own_folder().map(Into::into),
             allowed: allowed.filter(|path| !path.starts_with("/dev")).map(Into::into).collect(),
         }
@@ -61,7 +64,10 @@ impl PrivateFiles {
         let own = self.own.as_ref().map_or(folder.as_path(), Path::new);
         let own_handle = open_path(own)?;
         let allowed = Vec::from_iter(
-            self.allowed.iter().filter_map(|path| Some((open_path(path.as_ref()).ok()?, path))),
+            self.writable
+                .iter()
+                .chain(&self.allowed)
+                .filter_map(|path| Some((open_path(path.as_ref()).ok()?, path))),
         );
         let mut view = ViewBuilder { files: self, mounts: mount_points()?, layers: 0 };
 
@@ -77,6 +83,7 @@ impl PrivateFiles {
             }
             bind(&handle_path(handle), path.as_ref())?;
         }
+        self.writable.iter().try_for_each(|path| make_writable(path.as_ref()))?;
         bind(&handle_path(&own_handle), own)?;
         make_writable(own)?;
         std::env::set_current_dir(&folder)
