@@ -228,7 +228,9 @@ impl<'a> PlugComparison<'a> {
     /// Returns how many requests follow a command at places to which nothing else leads, such as a question.
     fn count_confirmations(&self, call: Range<usize>, command: usize) -> usize {
         let usual = self.reads.iter().copied().chain((call.start..=command).map(|index| self.key(index)));
-        let usual_places = BTreeSet::from_iter(usual.map(|(place, _)| place));
+        // A call may have sent its command before a late prompt, which only the other calls then show.
+        let usual_places =
+            BTreeSet::from_iter(usual.chain(self.commands.keys().copied()).map(|(place, _)| place));
         let is_confirmation = |index: &usize| {
             let (place, text) = self.key(*index);
             self.requests[*index].purpose == Purpose::Unknown

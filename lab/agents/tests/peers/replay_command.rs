@@ -8,6 +8,7 @@ mod under_faults;
 mod values;
 mod ways_out;
 mod without_namespaces;
+mod writes;
 
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Snmpd, SnmpdSetup, Sshd};
 
@@ -145,7 +146,7 @@ fn a_transcript_puts_no_command_into_a_script() {
         fixture.read("off.jsonl").replace(r#""action":"off""#, r#""action":"off;touch made""#),
     );
 
-    shell(&fixture, "fencelab replay . -- sh -c 'echo {action}'").assert_exit(Exit::Untested);
+    shell(&fixture, "fencelab replay . --allow-write . -- sh -c 'echo {action}'").assert_exit(Exit::Untested);
     assert!(!fixture.path("made").exists());
 }
 
@@ -301,7 +302,7 @@ fn a_transcript_of_programs_does_not_open_the_network() {
 
     shell(
         &fixture,
-        "readlink /proc/self/ns/net >own; fencelab replay tapes/on.jsonl -- sh -c 'readlink /proc/self/ns/net >its'",
+        "readlink /proc/self/ns/net >own; fencelab replay tapes/on.jsonl -- readlink /proc/self/ns/net >its",
     )
     .assert_exit(Exit::Findings);
 

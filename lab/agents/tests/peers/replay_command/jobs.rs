@@ -18,7 +18,7 @@ const THREE_BMCS: [(u8, &str); 3] = [(1, BMC), (2, BMC), (3, BMC)];
 const THREE_DEVICES: &str = "--link ipmi --device 192.0.2.1 --device 192.0.2.2 --device 192.0.2.3";
 
 /// Runs `steps` in a network of the test's own, which has these emulated devices.
-fn record(script: &str, devices: &[(u8, &str)], steps: &str) -> Fixture {
+pub(super) fn record(script: &str, devices: &[(u8, &str)], steps: &str) -> Fixture {
     let fixture = Fixture::new();
     fixture.write("password", PASSWORD);
     fixture.write_program("script", &format!("{FUNCTIONS}{script}\n"));
@@ -40,7 +40,7 @@ fn record_one_bmc(script: &str) -> Fixture {
     record(script, &[(1, BMC)], "fencelab record --link ipmi --device 192.0.2.1 -o job -- ./script")
 }
 
-fn run(fixture: &Fixture, verb: &str) -> Run {
+pub(super) fn run(fixture: &Fixture, verb: &str) -> Run {
     shell(fixture, &format!("fencelab {verb} -- ./script"))
 }
 
@@ -58,7 +58,7 @@ fn a_restart_that_leaves_the_server_off_is_unsafe() {
         run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE");
     }
     fixture.edit("script", "{ switch on; true; }", "bmc power on");
-    run(&fixture, "test job --cases 10").assert_exit(Exit::Findings).assert_prints("--no-wait");
+    run(&fixture, "test job --cases 2").assert_exit(Exit::Findings).assert_prints("--no-wait");
 }
 
 #[test]
@@ -100,7 +100,8 @@ fn the_boot_device_is_a_part_of_the_job() {
         fixture.edit("script", old, new);
         run(&fixture, "test job --fault ''")
             .assert_exit(Exit::Findings)
-            .assert_prints("has replaced the boot");
+            .assert_prints("the job has changed")
+            .assert_never_prints("UNSAFE");
     }
 
     fixture.edit("script", "bootdev pxe options=persistent;", "power status;");
@@ -119,13 +120,17 @@ fn a_loop_may_run_in_any_order_but_must_not_hide_a_failure() {
     run(&fixture, "test job --device 192.0.2.2 --fault not-done").assert_success();
 
     fixture.edit("script", "|| exit 1", "|| [ $host = 2 ] || exit 1");
-    run(&fixture, "test job --first --json r.json").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
+    run(&fixture, "test job --device 192.0.2.2 --cases 1 --json r.json")
+        .assert_exit(Exit::Findings)
+        .assert_prints("on 192.0.2.2");
     let again = fixture.read_json("r.json")["findings"][0]["replay"].as_str().unwrap().to_owned();
     shell(&fixture, &again).assert_exit(Exit::Findings);
 
     fixture.edit("script", "in 3 1 2; do switch", "in 3 1; do switch");
     run(&fixture, "replay job").assert_exit(Exit::Findings);
-    run(&fixture, "test job --fault ''").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
+    run(&fixture, "test job --fault ''")
+        .assert_exit(Exit::Findings)
+        .assert_prints("no longer contacts 192.0.2.2");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Scripts are recorded as they are, with the login that they find by themselves.
 
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
+use std::os::unix::net::UnixListener;
 
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Sshd};
 
@@ -97,12 +98,77 @@ fn a_second_address_is_named_and_prevents_a_pass() {
 }
 
 #[test]
+fn the_port_of_the_device_stays_closed_on_other_hosts() {
+    let (fixture, command, sim) = with_ipmitool(&["off"]);
+    let other = UdpSocket::bind(("127.0.0.2", sim.address.port())).unwrap();
+    other.set_nonblocking(true).unwrap();
+    fixture.write("script", format!("port={}\n{OTHER_HOST}\n{command} off\n", sim.address.port()));
+    let replay =
+        |option: &str| shell(&fixture, &format!("fencelab replay off.jsonl {option} -- bash script"));
+
+    for option in ["", "--host-network", "--allow-host 127.0.0.3"] {
+        replay(option)
+            .assert_exit(Exit::Untested)
+            .assert_prints("may be a further device")
+            .assert_never_prints("add --");
+    }
+    assert!(other.recv(&mut [0; 9]).is_err());
+
+    replay("--allow-host 127.0.0.2").assert_success();
+    assert!(other.recv(&mut [0; 9]).is_ok() && sim.is_on());
+}
+
+#[test]
+fn a_background_process_may_do_the_job_and_an_idle_one_is_no_hang() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("script", format!("sleep 9999 &\n(sleep 20; {command} off) &\n"));
+
+    for verb in ["replay off.jsonl", "test off.jsonl --no-wait --power on --fault ''"] {
+        shell(&fixture, &format!("fencelab {verb} -- sh script"))
+            .assert_success()
+            .assert_never_prints("real time");
+    }
+}
+
+#[test]
+fn a_script_can_wait_for_an_allowed_socket() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    let vault = UnixListener::bind(fixture.path("vault")).unwrap();
+    // The service computes for a moment, and a virtual clock would skip the timeout meanwhile.
+    std::thread::spawn(move || {
+        for mut client in vault.incoming().flatten() {
+            let _ = std::process::Command::new("python3").args(["-c", "sum(range(10**6))"]).status();
+            let _ = std::io::Write::write(&mut client, b"!");
+        }
+    });
+    let wait =
+        "import socket; s = socket.socket(socket.AF_UNIX); s.connect('vault'); s.settimeout(9); s.recv(1)";
+    fixture.write("script", format!("python3 -c \"{wait}\" && {command} off\n"));
+
+    shell(
+        &fixture,
+        "fencelab test off.jsonl --no-wait --power on --fault '' --allow-socket vault -- sh script",
+    )
+    .assert_success();
+}
+
+#[test]
+fn the_replay_of_a_command_that_failed_before_its_first_write_is_undecided() {
+    let fixture = Fixture::new();
+    record_script(&fixture, &format!("$bmc -P {} chassis power status; exit 3", IpmiSim::LOGIN.1));
+
+    shell(&fixture, "fencelab replay off.jsonl -- bash script")
+        .assert_exit(Exit::Untested)
+        .assert_prints("wrote nothing");
+}
+
+#[test]
 fn a_script_keeps_the_ids_of_the_user() {
     let fixture = Fixture::new();
     let text = format!("echo $(id -u) $(id -g) >>ids\n$bmc -P {} chassis power off", IpmiSim::LOGIN.1);
 
     record_script(&fixture, &text).0.assert_success();
-    shell(&fixture, "fencelab replay off.jsonl -- bash script").assert_success();
+    shell(&fixture, "fencelab replay off.jsonl --allow-write ids -- bash script").assert_success();
 
     let own = format!("{} {}\n", nix::unistd::geteuid(), nix::unistd::getegid());
     assert_eq!(fixture.read("ids"), own.repeat(2));
@@ -119,7 +185,7 @@ fn a_new_password_is_in_no_report_and_need_not_be_the_recorded_one() {
         run
     };
 
-    replay("off.jsonl", "Birch5NewPw").assert_exit(Exit::Findings).assert_prints("set-user-password");
+    replay("off.jsonl", "Birch5NewPw").assert_exit(Exit::Findings).assert_prints("Set User Password");
 
     let record = format!("fencelab record --link ipmi --device {} -o set.jsonl", sim.address);
     shell(&fixture, &format!("{record} -- {set} Birch5OldPw")).assert_success();
@@ -156,7 +222,12 @@ fn a_command_with_placeholders_can_wait_for_another_service() {
     let off = "ipmitool -I lanplus -C3 -H $1 -p $2 -U lab -P fencelab chassis power off";
     fixture.write("script", format!("python3 -c \"{wait}\" && {off}\n"));
 
-    shell(&fixture, "fencelab replay off.jsonl --host-network -- sh script {host} {port}").assert_success();
+    for option in ["--host-network".to_owned(), format!("--allow-host 127.0.0.1:{port}")] {
+        for verb in ["replay off.jsonl", "test off.jsonl --no-wait --power on --fault ''"] {
+            let run = shell(&fixture, &format!("fencelab {verb} {option} -- sh script {{host}} {{port}}"));
+            run.assert_success().assert_never_prints("real time");
+        }
+    }
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
     let fixture = with_waiting_script();
     fixture.edit("script", "grep -q 'is off' &&", "grep -q 'is on' ||");
 
-    let run = test(&fixture, "--first --json r.json", "./script");
+    let run = test(&fixture, "--fault 'not-done + drop@after-order' --json r.json", "./script");
 
     run.assert_exit(Exit::Findings).assert_prints("reports success while the server still runs");
     run.assert_prints("script:4").assert_never_prints("agent");
@@ -107,14 +107,14 @@ fn a_dropped_wait_and_an_endless_one_fail() {
 fn a_command_that_does_not_wait_has_one_finding_unless_that_is_allowed() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
 
-    test(&fixture, "--json r.json", &format!("{command} off")).assert_exit(Exit::Findings);
+    test(&fixture, "--cases 12 --json r.json", &format!("{command} off")).assert_exit(Exit::Findings);
     let findings = fixture.read_json("r.json")["findings"].as_array().unwrap().clone();
     let failing = findings.iter().filter(|it| it["expected"].is_null()).map(|it| &it["symptom"]);
     assert_eq!(Vec::from_iter(failing), ["no-wait"]);
     assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
 
     test(&fixture, "--no-wait", &format!("{command} off")).assert_success().assert_prints("SAFE.");
-    test(&fixture, "--no-wait --first", &format!("sh -c '{command} off; true'"))
+    test(&fixture, "--no-wait --cases 3", &format!("sh -c '{command} off; true'"))
         .assert_exit(Exit::Findings)
         .assert_prints("has not accepted");
 }
@@ -135,7 +135,7 @@ fn a_restart_or_a_soft_shutdown_does_not_pass_for_an_off() {
     for verb in ["cycle", "reset", "soft"] {
         test(&fixture, "--fault ''", &format!("{command} {verb}"))
             .assert_exit(Exit::Findings)
-            .assert_prints("but its power command was `");
+            .assert_prints("its power command was `");
     }
 }
 
@@ -220,7 +220,7 @@ fn a_known_object_of_snmp_marks_the_recording_and_chooses_the_device() {
         .assert_exit(Exit::Findings);
 
     fixture.edit("script", ".4.3 i", ".4.5 i");
-    test(&fixture, "--fault ''", "sh script").assert_exit(Exit::Findings).assert_prints("right-plug");
+    test(&fixture, "--fault ''", "sh script").assert_exit(Exit::Findings).assert_prints("`off` for plug 5");
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn a_boot_device_of_redfish_is_a_job_by_itself() {
     let command = |name: &str| format!("sh {}", scripts.path_text(name));
     let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command("careful"));
 
-    test(&fixture, "--cases 5", &command("careful")).assert_success().assert_prints("writes the boot device");
+    test(&fixture, "--cases 5", &command("careful")).assert_success().assert_prints("but not the power");
     test(&fixture, "--cases 5", &command("careless")).assert_exit(Exit::Findings);
 }
 

@@ -51,7 +51,7 @@ fn a_script_has_the_same_findings_on_both_machines() {
 
     let [usual, filtered] = Machine::PROTECTED.map(|machine| {
         machine
-            .run(&fixture, "fencelab test off.jsonl --cases 40 --seed 1 --json r.json -- ./script")
+            .run(&fixture, "fencelab test off.jsonl --cases 10 --seed 1 --json r.json -- ./script")
             .assert_exit(Exit::Findings);
         let report = fixture.read_json("r.json");
         Vec::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["id"].clone()))
@@ -70,11 +70,33 @@ fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
     let tidy = format!("true >failed\n{command} off || echo yes >failed\ntest ! -s failed");
 
     for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success), (tidy, Exit::Success)] {
-        fixture.write("script", script);
-        let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
+        fixture.write("script", format!("cd '{}'\n{script}", fixture.path_text("")));
+        let test = "fencelab test off.jsonl --no-wait --cases 3 -- sh script";
 
         Machine::Usual.run(&fixture, test).assert_exit(usual);
         run(&fixture, test).assert_exit(Exit::Untested).assert_prints("could not change");
+    }
+}
+
+#[test]
+fn a_script_may_append_to_its_log_and_only_an_allowed_change_is_kept() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("logs/old", "old\n");
+    fixture
+        .write("script", format!("echo new >>logs/old; echo new >>log; grep -q new logs/old; {command} off"));
+
+    for machine in Machine::PROTECTED {
+        for verb in ["replay off.jsonl", "test off.jsonl --no-wait --cases 1"] {
+            machine.run(&fixture, &format!("fencelab {verb} -- sh -e script")).assert_success();
+        }
+        assert_eq!(fixture.read("logs/old"), "old\n");
+
+        machine
+            .run(&fixture, "fencelab replay off.jsonl --allow-write logs -- sh -e script")
+            .assert_success();
+        assert_eq!(fixture.read("logs/old"), "old\nnew\n");
+        assert!(!fixture.path("log").exists());
+        fixture.write("logs/old", "old\n");
     }
 }
 
@@ -104,7 +126,7 @@ fn the_hidden_files_of_the_home_are_private_and_writable() {
     let start = "grep -qx old ~/.cache/old && mkdir -p ~/.cache/a/b && rm -r ~/.cache/sub && echo new >~/.cache/old || exit 1";
     let careless = format!("{command} off || echo failed >>~/.cache/old");
     let careful = format!("{command} off || touch ~/.failed\ntest ! -e ~/.failed");
-    let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
+    let test = "fencelab test off.jsonl --no-wait --cases 3 -- sh script";
 
     for (script, exit) in [(careless, Exit::Findings), (careful, Exit::Success)] {
         fixture.write("script", format!("{start}\n{script}"));

@@ -1,0 +1,102 @@
+//! The job of a script is every write that the real device has accepted, whether or not the emulator knows it.
+
+use fencelab_peers::{Snmpd, SnmpdSetup};
+
+use super::jobs::{record, run};
+use super::{PASSWORD, shell, with_ipmitool};
+use crate::fixture::{Exit, Fixture};
+
+const HEALTHY: &str = "test job --power on --fault ''";
+
+/// Sets an asset tag, which it reads back, and the boot device. Then it restarts the server.
+const INSTALL: &str = r#"
+api() { curl -fsSk -m 20 -u "admin:$(<password)" "${@:2}" "https://192.0.2.1/redfish/v1/Systems/1$1"; }
+api '' -X PATCH --json '{"AssetTag": "rack-7"}' || exit 1
+api '' -X PATCH --json '{"Boot": {"BootSourceOverrideEnabled": "Once", "BootSourceOverrideTarget": "Pxe"}}' || exit 2
+api '' | grep -q rack-7 || exit 3
+api /Actions/ComputerSystem.Reset --json '{"ResetType": "GracefulRestart"}'
+"#;
+
+fn record_install() -> Fixture {
+    let steps = "fencelab record --link redfish --device 192.0.2.1 -o job -- ./script";
+    record(INSTALL, &[(1, "generic/redfish --port 443")], steps)
+}
+
+#[test]
+fn each_write_is_refused_once_and_only_an_ignored_one_is_found() {
+    let fixture = record_install();
+    // The read shows whether the tag was written, so the script may ignore that answer.
+    fixture.edit("script", "|| exit 1", "");
+    run(&fixture, "test job").assert_success().assert_prints("SAFE.");
+
+    fixture.edit("script", "|| exit 2", "");
+    let found = run(&fixture, "test job --cases 6");
+    found.assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints("has not accepted `PATCH");
+
+    let entry =
+        "[[finding]]\nagent = \"*\"\ndevice = \"*\"\nproperty = \"no-false-off\"\nreason = \"optional\"\n";
+    fixture.write("list.toml", format!("{entry}condition = [\"BootSourceOverrideTarget\"]\n"));
+    run(&fixture, "test job --cases 6 --expected list.toml").assert_success();
+    fixture.edit("script", "|| exit 3", "");
+    run(&fixture, "test job --cases 6 --expected list.toml")
+        .assert_exit(Exit::Findings)
+        .assert_prints("AssetTag");
+}
+
+#[test]
+fn another_value_changes_the_job_and_an_added_read_does_not() {
+    let fixture = record_install();
+    let script = fixture.read("script");
+    for (old, new, change) in [
+        ("Pxe", "Cd", "BootSourceOverrideTarget=\"Cd\""),
+        ("GracefulRestart", "ForceRestart", "ForceRestart"),
+        ("api '' -X PATCH --json '{\"Boot", ": '{", "no longer writes"),
+    ] {
+        fixture.write_program("script", &script.replace(old, new));
+        for verb in ["replay job", HEALTHY] {
+            let changed = run(&fixture, verb);
+            changed.assert_exit(Exit::Findings).assert_prints("the job has changed").assert_prints(change);
+            changed.assert_never_prints("UNSAFE");
+        }
+    }
+
+    fixture.write_program("script", &script.replace("|| exit 2", "&& api /../../Managers || exit 2"));
+    for verb in ["replay job", HEALTHY] {
+        run(&fixture, verb).assert_success();
+    }
+}
+
+#[test]
+fn a_write_that_the_emulator_lacks_is_judged_over_ipmi() {
+    let (fixture, command, sim) = with_ipmitool(&[]);
+    let bmc = command.replace(" chassis power", "");
+    fixture
+        .write_program("script", &format!("#!/bin/sh\n{bmc} user set name 3 ops || exit 1\n{command} off\n"));
+    run(&fixture, &format!("record --link ipmi --device {} -o job", sim.address)).assert_success();
+    fixture.edit("script", "#!/bin/sh\n", &format!("#!/bin/sh\n{bmc} sel list\n"));
+    run(&fixture, "replay job").assert_success();
+    run(&fixture, "test job --no-wait --cases 4").assert_success();
+
+    fixture.edit("script", "|| exit 1", "");
+
+    run(&fixture, "test job --no-wait --cases 4")
+        .assert_exit(Exit::Findings)
+        .assert_prints("`Set User Name`");
+}
+
+#[test]
+fn the_writes_to_an_unknown_object_are_judged_but_not_the_power() {
+    // The port of a PoE switch (RFC 3621).
+    let port = ".1.3.6.1.2.1.105.1.1.1.3.1.7";
+    let snmpd = Snmpd::start(&SnmpdSetup::new().community(PASSWORD, true).object(port, "integer", "1"));
+    let fixture = Fixture::new();
+    let set = format!("snmpset -v2c -c {PASSWORD} {} {port} i", snmpd.address);
+    fixture.write_program("script", &format!("#!/bin/sh\n{set} 2 || exit 1\n{set} 1\n"));
+    shell(&fixture, &format!("fencelab record --link snmp --device {} -o job -- ./script", snmpd.address))
+        .assert_success();
+    run(&fixture, "test job").assert_success().assert_prints("The power was not judged");
+
+    fixture.edit("script", "|| exit 1", "");
+
+    run(&fixture, "test job --cases 4").assert_exit(Exit::Findings).assert_prints("3.1.7 = 2");
+}
