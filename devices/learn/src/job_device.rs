@@ -37,17 +37,19 @@ impl JobDevice {
         let face = match transcript.header.link.protocol.as_str() {
             "ipmi" => "[face.ipmi]\nversions = [\"1.5\", \"2.0\"]".to_owned(),
             "snmp" => "[face.snmp]\ncommunities = [{ name = \"lab\", access = \"write\" }]".to_owned(),
-            _ if redfish::is_spoken_in(std::slice::from_ref(recording)) => {
+            _ if speaks_redfish(recording) => {
                 format!("[face.redfish]\nresets = {:?}", Vec::from_iter(RESETS.iter().map(|it| it.name)))
             }
             _ => return None,
         };
 
-        let is_snmp = transcript.header.link.protocol == "snmp";
         let learned = crate::learn(all, &LearnOptions::default()).ok();
-        // The plugs of SNMP are a guess, which has to reproduce the recordings.
-        let learned =
-            learned.filter(|it| !is_snmp || switches(&it.spec, transcript) && it.wrong_lists(all).is_some());
+        let learned = learned.filter(|it| match transcript.header.link.protocol.as_str() {
+            "ipmi" => true,
+            // The plugs of SNMP are a guess, which has to reproduce the recordings.
+            "snmp" => switches(&it.spec, transcript) && it.wrong_lists(all).is_some(),
+            _ => redfish::is_described_by(&it.spec),
+        });
         if let Some(learned) = learned {
             return Some(Self::Learned(Box::new(learned)));
         }
@@ -71,6 +73,11 @@ impl JobDevice {
     pub fn is_switched_by(&self, transcript: &Transcript) -> bool {
         switches(self.spec(), transcript)
     }
+}
+
+fn speaks_redfish(recording: &NamedTranscript) -> bool {
+    let exchanges = HttpRecording::from_transcript(recording).exchanges;
+    exchanges.iter().any(|exchange| exchange.request.target.starts_with("/redfish/"))
 }
 
 fn switches(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> bool {

@@ -153,7 +153,9 @@ fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Optio
 
 /// Returns what is missing if the run is about switching, and nothing switches in the device.
 fn missing_switch(plan: &Plan, pair: &TestPair) -> Option<UntestedPart> {
-    let is_about_switching = plan.suites.iter().any(|suite| *suite != Suite::Regression)
+    // The verdict about a user's command says by itself whether the power was judged.
+    let is_about_switching = pair.subject.command.is_none()
+        && plan.suites.iter().any(|suite| *suite != Suite::Regression)
         && plan.action.is_none_or(|action| matches!(action, Action::On | Action::Off | Action::Reboot));
     let why = "no request switches a plug of this device, so fencing was not tested";
     (is_about_switching && !pair.spec.faces.iter().any(|face| face.can_switch()))

@@ -40,9 +40,15 @@ impl DeviceSource<'_> {
 
         // The marks may show that a vendor's own command switches.
         let is_marked = recording.transcript.actions().iter().any(|action| action.kind().switches());
+        let client = match standard {
+            JobDevice::Described(_) if recording.transcript.header.link.protocol != "snmp" => {
+                DraftClient::Unknown
+            }
+            _ => DraftClient::NeedsReplay("its standard has no such power command"),
+        };
         if is_marked
             && !standard.is_switched_by(&recording.transcript)
-            && let Ok(spec) = self.draft(DraftClient::NeedsReplay("its standard has no such power command"))
+            && let Ok(spec) = self.draft(client)
         {
             return Ok(of_draft(spec));
         }

@@ -266,6 +266,38 @@ fn a_wait_is_recognised_although_the_state_is_only_a_digit() {
 }
 
 #[test]
+fn a_read_after_a_late_prompt_follows_the_plug() {
+    let fixture = Fixture::new();
+    for (power, prompts) in [("off", ["", "> "]), ("on", ["> ", ""])] {
+        let mark = format!(r#""action":"{power}","plug":"3""#);
+        let turns = [
+            format!(r"PDU\r\n{}", prompts[0]),
+            format!(r"outlet 3 {power}\r\n"),
+            format!(r"{}OK\r\n> ", prompts[1]),
+            r"outlet 3\r\n".to_owned(),
+            format!(r"outlet 3 {{{power}}}\r\n> "),
+        ];
+        let said = turns.iter().zip(["device", "agent"].iter().cycle());
+        let said = String::from_iter(
+            said.map(|(text, from)| format!(r#"{{"t":0,"s":1,"from":"{from}","text":"{text}"}}"#) + "\n"),
+        );
+        let lines = [
+            r#"{"transcript":"1.0","device":{"vendor":"Acme","model":"PDU"},"link":{"protocol":"raw","transport":"tcp"}}"#,
+            &format!(r#"{{"t":0,"s":0,"mark":"begin",{mark}}}"#),
+            r#"{"t":0,"s":1,"open":{}}"#,
+            &format!(r#"{said}{{"t":0.1,"s":0,"mark":"end",{mark},"exit":0}}"#),
+        ];
+        fixture.write(&format!("all/{power}.jsonl"), lines.join("\n") + "\n");
+    }
+    let script = "#!/bin/bash\nexec 3<>/dev/tcp/$1/$2\nask() { printf '%s\\r\\n' \"$1\" >&3; read -rt 9 answer <&3; }\n\
+                  read -r <&3; ask 'outlet 3 off'; sleep 1; ask 'outlet 3'; [[ $answer = *{off}* ]]\n";
+    fixture.write_program("script", script);
+
+    shell(&fixture, "fencelab test all --action off --fault not-done -- ./script {host} {port}")
+        .assert_success();
+}
+
+#[test]
 fn a_reset_of_redfish_is_marked_by_its_type() {
     let scripts = Fixture::new();
     scripts.write_program(

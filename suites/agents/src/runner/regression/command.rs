@@ -156,7 +156,12 @@ fn judge(
     if let Some(change) = job.emulated.as_ref().and_then(|emulated| emulated.find_change(run)) {
         return (ActionVerdict::Differs(change), PlugVerdict::NoLie);
     }
-    let plug = if is_recorded_client { PlugVerdict::new(recorded, case, run) } else { PlugVerdict::NoLie };
+    let is_done = job.emulated.as_ref().is_some_and(|emulated| emulated.has_reached_states(run));
+    let plug = if is_recorded_client && !is_done {
+        PlugVerdict::new(recorded, case, run)
+    } else {
+        PlugVerdict::NoLie
+    };
     let verdict =
         ActionVerdict::on_replay(recorded, run, &plug).for_command(recorded, run).require_job(recorded, run);
     (if is_recorded_client { verdict.require_evidence(run) } else { verdict }, plug)

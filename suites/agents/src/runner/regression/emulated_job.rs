@@ -9,7 +9,8 @@ use fencelab_learn::{JobDevice, KnownDevices, NamedTranscript, RecordedJob};
 use fencelab_transcript::Transcript;
 
 use super::actions::RecordedAction;
-use crate::model::job::change;
+use crate::model::job::{change, find_flaw};
+use crate::model::promise::CommandPromise;
 use crate::model::run::AgentRun;
 
 /// The writes of a recorded command, and the emulated device that stands for the real one.
@@ -53,6 +54,11 @@ impl EmulatedJob {
             *power = first_reading.or(shown).unwrap_or(*power);
         }
         spec
+    }
+
+    /// Returns whether each plug has passed through the recorded states. A warm reset has none.
+    pub(super) fn has_reached_states(&self, run: &AgentRun) -> bool {
+        find_flaw(&self.writes, CommandPromise::NewState, run).is_none()
     }
 
     /// Says how the writes of a run differ from the recorded ones. A run that has failed may have stopped early.
