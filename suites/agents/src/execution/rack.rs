@@ -233,7 +233,7 @@ impl<'a> CaseRack<'a> {
             })?;
         let outcome = command.judge_others(position, &result);
         let ClientRun { mut run, output, mut known, .. } = result;
-        command.note_end(&run);
+        command.note_end(self.case, &run);
         if !command.note_blocked(&output.blocked) {
             return Err(NotPlayed::Cut);
         }

@@ -53,10 +53,12 @@ pub struct TestedCommand {
     blocked: Mutex<BlockedAttempts>,
 }
 
-/// How long the runs of a command have taken.
+/// What the runs of a command have shown.
 #[derive(Debug, Default)]
 struct RunHistory {
     has_hung: bool,
+    /// Whether a healthy case has had its writes in other exchanges than those at which the cases refuse them.
+    has_moved_writes: bool,
     longest: Duration,
 }
 
@@ -107,15 +109,15 @@ impl DeviceVisit {
     }
 
     fn has_written(&self) -> bool {
-        !self.writes.is_empty() || !self.setting_exchanges().is_empty()
+        !self.writes.is_empty() || !setting_exchanges(&self.run).is_empty()
     }
+}
 
-    fn setting_exchanges(&self) -> Vec<u32> {
-        let settings = self.run.device.iter().flat_map(|notes| &notes.settings);
-        let mut exchanges = Vec::from_iter(settings.map(|setting| setting.exchange));
-        exchanges.dedup();
-        exchanges
-    }
+fn setting_exchanges(run: &AgentRun) -> Vec<u32> {
+    let settings = run.device.iter().flat_map(|notes| &notes.settings);
+    let mut exchanges = Vec::from_iter(settings.map(|setting| setting.exchange));
+    exchanges.dedup();
+    exchanges
 }
 
 impl TestedCommand {
@@ -256,7 +258,7 @@ impl TestedCommand {
                 writes: if device.is_fallback { self.fallback_job(device, 0) } else { device.writes.clone() },
                 is_fallback: device.is_fallback,
                 unwatched: job::unwatched_states(&visit.run),
-                setting_exchanges: visit.setting_exchanges(),
+                setting_exchanges: setting_exchanges(&visit.run),
                 reads_raw_answers,
             });
         }
@@ -375,8 +377,18 @@ impl TestedCommand {
         RunLimit { while_polling: while_polling.min(POLLING_LIMIT), longest: SILENT_LIMIT }
     }
 
-    pub(crate) fn note_end(&self, run: &AgentRun) {
+    /// Returns whether the cases may have refused other requests than the writes for which they were made.
+    pub(crate) fn has_moved_writes(&self) -> bool {
+        lock(&self.history).has_moved_writes
+    }
+
+    pub(crate) fn note_end(&self, case: &Case, run: &AgentRun) {
         let mut history = lock(&self.history);
+        let job = &self.jobs[self.position_of_faulty(case)];
+        let is_plain = case.faults.is_empty() && case.shape.is_empty() && case.forced.is_none();
+        if is_plain && case.power == job::usual_start(case.action) && run.exit.is_success() {
+            history.has_moved_writes |= setting_exchanges(run) != job.setting_exchanges;
+        }
         if run.exit == AgentExit::Killed {
             history.has_hung = true;
         } else {

@@ -116,9 +116,11 @@ impl TestedDevice {
     /// Creates the device. All its plugs begin with this power.
     pub(super) fn create(&self, power: Power, seed: u64, fault: Option<&Fault>) -> Device {
         let spec = self.adapt(&self.spec, &[]);
-        let case = Case::healthy(&spec.id, "", Action::Call, "", power);
+        let mut case = Case::healthy(&spec.id, "", Action::Call, "", power);
+        // A second change of the plugs would show in the device's event log, which is empty in a case.
+        case.also = spec.plant.plugs.iter().map(|(name, _)| name.clone()).collect();
+        case.is_job = true;
         let mut device = emulation::create_device(&spec, &case, &self.account(), seed);
-        device.plant_mut().start_with(std::iter::repeat_n(power, spec.plant.plugs.len()));
         device.set_faults(Vec::from_iter(fault.cloned()));
         device
     }

@@ -52,6 +52,11 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
                 UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),
             );
         }
+        if command.has_moved_writes() {
+            let message = "the command's requests differ between healthy runs, so its writes could not be refused one by \
+                           one; let it send the same requests in the same order each time";
+            report.add_trouble(UntestedPart::new(UntestedReason::Other, message.to_owned()));
+        }
         for problem in blocked.describe_paths() {
             report.add_trouble(UntestedPart::new(UntestedReason::Other, problem));
         }

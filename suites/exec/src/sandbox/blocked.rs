@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 pub const ADDRESS_WITHOUT_ROUTE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 pub(super) const DNS_PORT: u16 = 53;
-/// The ports of SSH, Telnet, SNMP and IPMI.
-const DEVICE_PORTS: [u16; 4] = [22, 23, 161, 623];
+/// The ports of Wake-on-LAN, SSH, Telnet, SNMP and IPMI.
+const DEVICE_PORTS: [u16; 6] = [7, 9, 22, 23, 161, 623];
 /// The number of attempts of one kind that are kept, in case a program scans a network.
 pub(super) const ATTEMPT_LIMIT: usize = 64;
 /// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).

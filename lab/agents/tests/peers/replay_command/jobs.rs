@@ -58,7 +58,7 @@ fn a_restart_that_leaves_the_server_off_is_unsafe() {
         run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE");
     }
     fixture.edit("script", "{ switch on; true; }", "bmc power on");
-    run(&fixture, "test job --cases 2").assert_exit(Exit::Findings).assert_prints("--no-wait");
+    run(&fixture, "test job --cases 10").assert_exit(Exit::Findings).assert_prints("--no-wait");
 }
 
 #[test]

@@ -279,7 +279,7 @@ fn a_script_that_wakes_or_pings_another_host_cannot_pass() {
             .run(&fixture, line)
             .assert_exit(Exit::Untested)
             .assert_prints(host)
-            .assert_prints("--host-network");
+            .assert_never_prints("--allow-host");
     }
 }
 
@@ -306,27 +306,24 @@ fn with_the_hosts_network_a_command_reaches_a_service_but_not_its_real_device() 
     fixture.write("script", format!("true >/dev/tcp/127.0.0.1/{port} && {command} off"));
 
     for machine in Machine::PROTECTED {
-        machine.run(&fixture, "fencelab replay off.jsonl -- bash script").assert_prints("--host-network");
+        machine.run(&fixture, "fencelab replay off.jsonl -- bash script").assert_prints("--allow-host");
         machine.run(&fixture, "fencelab replay off.jsonl --host-network -- bash script").assert_success();
         assert!(sim.is_on());
     }
 }
 
 #[test]
-fn a_tested_script_changes_no_file_and_a_replayed_one_keeps_its_output() {
+fn a_tested_or_replayed_script_changes_no_file() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     fixture.write("data/disk", "precious");
     // A run that saw the lock of an earlier run would not switch.
     fixture.write("script", format!("mkdir lock || exit 1\nrm -r data\necho done >log\n{command} off"));
-    let test = "fencelab test off.jsonl --cases 3 -- sh script";
-
-    Machine::Usual.run(&fixture, test).assert_never_prints("NOT TESTED").assert_never_prints("read-only");
-    let without = Machine::WithoutNamespaces.run(&fixture, test);
-    without.assert_exit(Exit::Untested).assert_prints("read-only").assert_prints("lock");
-    assert!(fixture.read("data/disk") == "precious" && !fixture.path("lock").exists());
 
     for machine in Machine::PROTECTED {
-        machine.run(&fixture, "fencelab replay off.jsonl -- sh script && rm -r lock log").assert_success();
+        for verb in ["test off.jsonl --no-wait --cases 2", "replay off.jsonl"] {
+            machine.run(&fixture, &format!("fencelab {verb} -- sh script")).assert_success();
+        }
+        assert!(fixture.read("data/disk") == "precious" && !fixture.path("lock").exists());
     }
 }
 

@@ -8,12 +8,12 @@ use crate::fixture::{Exit, Fixture};
 
 const HEALTHY: &str = "test job --power on --fault ''";
 
-/// Sets an asset tag, which it reads back, and the boot device. Then it restarts the server.
+/// Lights a lamp, which it reads back, and the boot device. Then it restarts the server.
 const INSTALL: &str = r#"
 api() { curl -fsSk -m 20 -u "admin:$(<password)" "${@:2}" "https://192.0.2.1/redfish/v1/Systems/1$1"; }
-api '' -X PATCH --json '{"AssetTag": "rack-7"}' || exit 1
+api '' -X PATCH --json '{"IndicatorLED": "Lit"}' || exit 1
 api '' -X PATCH --json '{"Boot": {"BootSourceOverrideEnabled": "Once", "BootSourceOverrideTarget": "Pxe"}}' || exit 2
-api '' | grep -q rack-7 || exit 3
+api '' | grep -q '"Lit"' || exit 3
 api /Actions/ComputerSystem.Reset --json '{"ResetType": "GracefulRestart"}'
 "#;
 
@@ -25,7 +25,7 @@ fn record_install() -> Fixture {
 #[test]
 fn each_write_is_refused_once_and_only_an_ignored_one_is_found() {
     let fixture = record_install();
-    // The read shows whether the tag was written, so the script may ignore that answer.
+    // The read shows whether the lamp was lit, so the script may ignore that answer.
     fixture.edit("script", "|| exit 1", "");
     run(&fixture, "test job").assert_success().assert_prints("SAFE.");
 
@@ -40,7 +40,7 @@ fn each_write_is_refused_once_and_only_an_ignored_one_is_found() {
     fixture.edit("script", "|| exit 3", "");
     run(&fixture, "test job --cases 6 --expected list.toml")
         .assert_exit(Exit::Findings)
-        .assert_prints("AssetTag");
+        .assert_prints("IndicatorLED");
 }
 
 #[test]

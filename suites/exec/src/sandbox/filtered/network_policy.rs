@@ -95,8 +95,16 @@ impl NetworkPolicy {
                 hosts.push(host);
             }
         }
-        hosts.retain(|host| !matches!(host, OtherHost::Address(it) if it.ip().is_loopback() && self.open_ports.contains(&it.port())));
+        hosts.retain(|host| !matches!(host, OtherHost::Address(peer) if self.was_opened_later(*peer)));
         hosts
+    }
+
+    /// On the port of a device, any other address of loopback than that of `localhost` is a further device.
+    fn was_opened_later(&self, peer: SocketAddr) -> bool {
+        let is_localhost = peer.ip() == FixedDevice::LOCAL.address || peer.is_ipv6();
+        peer.ip().is_loopback()
+            && self.open_ports.contains(&peer.port())
+            && (is_localhost || !self.device_ports.contains(&peer.port()))
     }
 
     /// Decides about a connect, or about a send with the address and the length of its `content`.
