@@ -24,6 +24,9 @@ pub struct JobOptions {
     pub has_recorded_power: bool,
     /// Whether its answers and its plugs take as long as recorded.
     pub has_recorded_times: bool,
+    /// The settings of the job, if they are known. Any other accepted write is then a power command, and a variant of
+    /// the device that lacks that command refuses it.
+    pub settings: Option<Vec<RecordedSetting>>,
 }
 
 /// What a recorded request is for.
@@ -80,6 +83,13 @@ pub(crate) struct JobScript<E> {
 impl<E> JobScript<E> {
     /// `is_same` says whether two writes have the same values.
     pub(crate) fn new(mut steps: Vec<JobStep<E>>, options: &JobOptions, is_same: fn(&E, &E) -> bool) -> Self {
+        for (step, settings) in
+            steps.iter_mut().filter(|it| it.is_accepted).zip(options.settings.iter().cycle())
+        {
+            if step.setting().is_some_and(|own| settings.iter().all(|it| it.setting.name != own.name)) {
+                step.role = StepRole::Power { starts: false };
+            }
+        }
         for index in 0..steps.len() {
             let is_twin = |other: &JobStep<E>| is_same(&other.exchange, &steps[index].exchange);
             let first = steps[index].setting().and_then(|_| steps.iter().position(is_twin));

@@ -81,10 +81,10 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     // The recorded user works as the lab's does.
     succeed(fencelab().arg("replay").arg(&file).arg("--").args(agent(IpmiSim::LOGIN.0, "off", &lab)));
 
-    // Another action differs from the recording, and the error names the line.
+    // Another action differs from the recording, and the error names the missing command.
     let other = run(fencelab().arg("replay").arg(&file).arg("--").args(agent("lab", "on", &lab)));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
-    assert!(all_output(&other).contains("expected chassis-control off"), "{}", all_output(&other));
+    assert!(all_output(&other).contains("no longer sends the power command `off`"), "{}", all_output(&other));
 }
 
 #[test]

@@ -90,9 +90,12 @@ impl TestedDevice {
             return Arc::clone(copy);
         }
 
-        let login = self.settings.login.clone();
-        let options =
-            JobOptions { login, has_recorded_power: self.has_recorded_power, has_recorded_times: false };
+        let options = JobOptions {
+            login: self.settings.login.clone(),
+            has_recorded_power: self.has_recorded_power,
+            has_recorded_times: false,
+            settings: Some(self.writes.settings.clone()),
+        };
         let mut copy = spec.for_recorded_job(&self.recording, &options);
         let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
         (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);

@@ -23,14 +23,15 @@ impl SnmpFace {
     pub(crate) fn with_job(&self, recording: &Transcript, options: &JobOptions) -> Self {
         let script = SnmpScript::from_transcript(recording);
         let steps = Vec::from_iter(script.exchanges.iter().flat_map(|exchange| self.steps_of(exchange)));
-        let rows = steps.iter().filter(|step| step.is_accepted).map(|step| {
+        let job = JobScript::new(steps, options, |one, other| one.binding == other.binding);
+        let rows = job.steps().iter().filter(|step| step.is_accepted && !step.is_power()).map(|step| {
             let Binding { object, value } = step.exchange.binding.clone();
             InstanceRow { oid: object, value, cell: ValueSource::Kept }
         });
 
         let mut face = self.set_up_as_recorded(recording, &options.login);
         face.table = Arc::new(self.table.with_further(rows));
-        face.job = Some(Arc::new(JobScript::new(steps, options, |one, other| one.binding == other.binding)));
+        face.job = Some(Arc::new(job));
         face
     }
 

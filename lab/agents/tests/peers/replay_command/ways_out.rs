@@ -164,10 +164,11 @@ fn nothing_is_taken_from_the_pipes_terminals_and_queues_of_other_processes() {
 fn a_command_cannot_pass_if_fencelab_could_not_watch_it() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
     // With namespaces, the keeper of the sandbox watches. It is ended while the script waits.
-    fixture.write("script", format!("{command} off; touch ready; while [ -e ready ]; do :; done"));
-    let scene = "fencelab replay off.jsonl -- sh script & until [ -e ready ]; do kill -0 $! || exit; done
+    fixture.write("script", format!("{command} off; touch sign/ready; while [ -e sign/ready ]; do :; done"));
+    let scene = "mkdir sign; fencelab replay off.jsonl --allow-write sign -- sh script &
+        until [ -e sign/ready ]; do kill -0 $! || exit; done
         for id in $(cat /proc/$!/task/*/children); do grep -q keep-sandbox /proc/$id/cmdline && kill -9 $id; done
-        rm ready; wait $!";
+        rm sign/ready; wait $!";
     Machine::Usual.run(&fixture, scene).assert_exit(Exit::Untested).assert_prints("watch");
 
     // Under the filter, fencelab cannot read the memory of a program that its user may only execute.

@@ -27,7 +27,9 @@ fn each_write_is_refused_once_and_only_an_ignored_one_is_found() {
     let fixture = record_install();
     // The read shows whether the lamp was lit, so the script may ignore that answer.
     fixture.edit("script", "|| exit 1", "");
-    run(&fixture, "test job").assert_success().assert_prints("SAFE.");
+    run(&fixture, "test job --cases 6").assert_success();
+    // This variant of the device refuses the recorded restart.
+    run(&fixture, "test job --power on --shape quirk=power-button --fault ''").assert_never_prints("UNSAFE");
 
     fixture.edit("script", "|| exit 2", "");
     let found = run(&fixture, "test job --cases 6");

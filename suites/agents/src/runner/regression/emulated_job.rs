@@ -22,10 +22,10 @@ pub struct EmulatedJob {
 
 impl EmulatedJob {
     /// Returns `None` if the recording has to be replayed request by request: no standard says which of its requests
-    /// read, its command has failed or written nothing, or only its marks say what switches.
+    /// read, its command is not known to have succeeded or has written nothing, or only its marks say what switches.
     pub(super) fn new(recorded: &RecordedAction, known: KnownDevices<'_>) -> Option<Self> {
         let transcript = &recorded.transcript;
-        if recorded.exit != 0 || transcript.actions().len() > 1 {
+        if !recorded.has_exit || recorded.exit != 0 || transcript.actions().len() > 1 {
             return None;
         }
         let named = [NamedTranscript { name: "job.jsonl".to_owned(), transcript: transcript.clone() }];
@@ -42,6 +42,7 @@ impl EmulatedJob {
             login: login.clone(),
             has_recorded_power: self.writes.commands.is_empty(),
             has_recorded_times: has_measured_times(recording),
+            settings: None,
         };
         let mut spec = self.spec.for_recorded_job(recording, &options);
         let first_reading = RecordedJob::first_reading(recording).filter(|_| spec.plant.plugs.len() == 1);
