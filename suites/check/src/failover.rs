@@ -1,5 +1,6 @@
 //! Turns the scheduler's forecast for the loss of each node into findings.
 
+use crate::finding::join_with_and;
 use crate::scheduler::{LossForecast, OutageIntent, ServiceOutage};
 use crate::{CheckFinding, CheckReport, CheckVerdict, FailoverReport, FindingKind, Severity};
 
@@ -27,20 +28,27 @@ impl CheckReport {
 
         self.remarks.extend(forecast.assumptions);
         self.remarks.extend(obstacle.as_deref().filter(|_| !is_passed).map(open_question));
-        self.failover = Some(FailoverReport { services: forecast.services, obstacle });
+        self.failover =
+            Some(FailoverReport { services: forecast.services, obstacle, offline: forecast.offline });
     }
 
     /// Returns what a check that passes can say about the services, as a sentence.
     pub(crate) fn failover_statement(&self) -> Option<String> {
-        let FailoverReport { services, obstacle } = self.failover.as_ref()?;
+        let FailoverReport { services, obstacle, offline } = self.failover.as_ref()?;
         if let Some(why) = obstacle {
             return Some(open_question(why));
         }
 
         let has_bound = self.findings.iter().any(|finding| finding.kind == FindingKind::NoFailover);
         let exception = if has_bound { ", unless your constraints forbid that" } else { "" };
-        (*services > 0).then(|| {
-            format!("Pacemaker's scheduler recovers each enabled service when one node is lost{exception}.")
+        let promise =
+            format!("Pacemaker's scheduler recovers each enabled service when one node is lost{exception}.");
+        (*services > 0).then(|| match offline.as_slice() {
+            [] => promise,
+            nodes => format!(
+                "The status shows {} as offline. Once all nodes are online, {promise}",
+                join_with_and(nodes)
+            ),
         })
     }
 }

@@ -47,6 +47,8 @@ pub struct FailoverReport {
     pub services: usize,
     /// The reason why the scheduler has given no answer for the whole cluster, as the words after "because".
     pub obstacle: Option<String>,
+    /// The nodes that the answer takes for online, although the status shows them as offline.
+    pub offline: Vec<String>,
 }
 
 /// The conclusion of a check.

@@ -12,6 +12,13 @@ pub trait ClusterScheduler {
     /// Returns the CIB of the cluster once the scheduler has nothing left to do. Without a status, all is well.
     fn settle(&self, wiring: &ClusterWiring, report: &CheckReport) -> Result<Element, String>;
 
+    /// Returns what the scheduler wants to do in the cluster as the status shows it. Without a status, that is nothing.
+    fn pending_disturbances(
+        &self,
+        wiring: &ClusterWiring,
+        report: &CheckReport,
+    ) -> Result<Vec<Disturbance>, String>;
+
     /// Returns what the scheduler does next in a CIB, as far as that disturbs a service or a node.
     fn next_disturbances(&self, cib: &Element) -> Result<Vec<Disturbance>, String>;
 }
@@ -23,6 +30,8 @@ pub struct LossForecast {
     pub services: usize,
     /// The services that stay down.
     pub outages: Vec<ServiceOutage>,
+    /// The nodes that the forecast takes for online, although the status shows them as offline.
+    pub offline: Vec<String>,
     /// Sentences about what the forecast takes for granted.
     pub assumptions: Vec<String>,
 }

@@ -118,8 +118,9 @@ pub(crate) fn find_outages(
     stop: &StopHandle,
 ) -> Result<Vec<ServiceOutage>, DrillError> {
     let mut scheduler = Scheduler::start(question, Workplace::here(stop)?, question.while_all_is_well())?;
-    let mut forecast = scheduler.predict(&question.members)?;
-    scheduler.outages(&mut forecast, &question.members, tool)
+    let nodes = [question.members.clone(), question.cib.remote_nodes()].concat();
+    let mut forecast = scheduler.predict(&nodes)?;
+    scheduler.outages(&mut forecast, &nodes, tool)
 }
 
 /// Returns the CIB in which the scheduler of this machine has nothing left to do. It starts from the status if
@@ -131,7 +132,7 @@ pub(crate) fn settle(
 ) -> Result<Element, DrillError> {
     let workplace = Workplace::here(stop)?;
     let start = match has_quorum {
-        Some(has_quorum) => question.cib.as_it_is(&question.members, &question.known_services(), has_quorum),
+        Some(has_quorum) => question.as_it_is(has_quorum),
         None if question.services.is_empty() => return Ok(question.while_all_is_well()),
         None => question.while_all_is_well(),
     };
@@ -146,6 +147,11 @@ pub(crate) fn next_disturbances(cib: &Element, stop: &StopHandle) -> Result<Vec<
 impl<'a> SchedulerQuestion<'a> {
     fn known_services(&self) -> Vec<&'a Service> {
         self.services.iter().filter(|service| self.cib.has_resource(&service.id)).collect()
+    }
+
+    /// Returns the CIB with its nodes as the status shows them.
+    pub(crate) fn as_it_is(&self, has_quorum: bool) -> Element {
+        self.cib.as_it_is(&self.members, &self.known_services(), has_quorum)
     }
 
     fn while_all_is_well(&self) -> Element {

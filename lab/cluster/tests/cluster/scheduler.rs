@@ -128,3 +128,88 @@ fn quorum_is_not_enforced_while_that_would_stop_a_service() {
     assert_eq!(plan["pcs"], json!([]), "{run}");
     assert!(plan["decisions"].to_string().contains("would stop db (n1)"), "{run}");
 }
+
+/// Returns the sample CIB with n1 online, and with n2 away and expected to be `member` or `down`.
+fn with_absent_peer(expected: &str) -> String {
+    let states = format!(
+        "<status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>\
+         <node_state id='2' uname='n2' in_ccm='false' crmd='offline' join='down' expected='{expected}'/></status>"
+    );
+    CIB.replace("<status/>", &states)
+}
+
+#[test]
+fn a_fencing_that_waits_for_the_repair_stands_before_the_commands() {
+    let fixture = Fixture::new();
+    fixture.write("input", with_absent_peer("member"));
+    fixture.write("more", "pcs constraint location bmc2 avoids n1\n");
+
+    let run = fixture.run(&format!("{CHECK} more"));
+
+    let (before, _) = run.stdout().split_once("    pcs constraint ").unwrap_or_else(|| panic!("{run}"));
+    assert!(before.contains("CAUTION") && before.contains("fence n2"), "{run}");
+}
+
+#[test]
+fn a_pass_says_that_the_peer_is_offline() {
+    let fixture = Fixture::new();
+    fixture.write("input", with_absent_peer("down"));
+    fixture.write("more", "pcs resource create db ocf:pacemaker:Dummy\n");
+
+    fixture.run(&format!("{CHECK} more")).assert_success().assert_prints("The status shows n2 as offline.");
+}
+
+#[test]
+fn the_loss_of_a_remote_node_counts() {
+    let fixture = Fixture::new();
+    let remotes = "pcs resource create r1 ocf:pacemaker:remote
+        pcs resource create r2 ocf:pacemaker:remote
+        pcs constraint location db avoids alder birch
+        pcs resource ban db r2\n";
+    fixture.write("input", [CLUSTER, &VM.replace("birch", "birch,r1,r2"), remotes].concat());
+
+    fixture.run(CHECK).assert_exit(Exit::Findings);
+
+    let findings = failover_findings(&fixture);
+    assert!(
+        findings.iter().any(|it| it.starts_with("warning: If r1 is lost, db stays down")),
+        "{findings:?}"
+    );
+}
+
+#[test]
+fn a_configuration_that_the_scheduler_refuses_is_no_pass() {
+    let fixture = Fixture::new();
+    let circle = "pcs resource create web ocf:pacemaker:Dummy
+        pcs constraint order db then web
+        pcs constraint order web then db\n";
+    fixture.write("input", [CLUSTER, VM, circle].concat());
+
+    fixture.run(CHECK).assert_exit(Exit::Untested).assert_prints("The services may not fail over");
+}
+
+#[test]
+fn a_constraint_may_read_an_attribute_that_looks_like_a_secret() {
+    let fixture = Fixture::new();
+    let rest = "pcs node attribute alder hsm_token=1
+        pcs node attribute birch hsm_token=1
+        pcs constraint location db rule score=-INFINITY not_defined hsm_token\n";
+    fixture.write("input", [CLUSTER, VM, rest].concat());
+
+    fixture.run(CHECK).assert_success().assert_prints("recovers each enabled service");
+}
+
+#[test]
+fn a_time_in_a_rule_may_have_blanks() {
+    let fixture = Fixture::new();
+    let rule = "pcs constraint location db rule score=-INFINITY '#uname' eq birch and date lt 2999-01-10 09:16:14 +01:00\n";
+    fixture.write("input", [CLUSTER, VM, rule].concat());
+
+    fixture.run(CHECK).assert_success();
+
+    let findings = failover_findings(&fixture);
+    assert!(
+        findings.iter().any(|it| it.starts_with("note: If alder is lost, db stays down")),
+        "{findings:?}"
+    );
+}

@@ -66,6 +66,12 @@ fn read_group(rest: &mut &[&str], depth: usize) -> Option<Element> {
     }
 }
 
+/// Returns whether words are one time. pcs prints it without quotes, as in `2027-01-10 09:16:14 +01:00`.
+fn is_time(words: &[&str]) -> bool {
+    let is_further_part = |word: &&str| word.starts_with(|it: char| it.is_ascii_digit() || "+-".contains(it));
+    words.split_first().is_some_and(|(_, rest)| rest.iter().all(is_further_part))
+}
+
 /// Reads one expression.
 pub(super) fn expression(words: &[&str]) -> Element {
     let date = |operation| Element::new("date_expression").with("operation", operation);
@@ -81,9 +87,14 @@ pub(super) fn expression(words: &[&str]) -> Element {
         [operation @ ("defined" | "not_defined"), name] => {
             Element::new("expression").with("attribute", name).with("operation", operation)
         }
-        ["date", "gt", start] => date("gt").with("start", start),
-        ["date", "lt", end] => date("lt").with("end", end),
-        ["date", "in_range", start, "to", end] => date("in_range").with("start", start).with("end", end),
+        ["date", "gt", ref start @ ..] if is_time(start) => date("gt").with("start", start.join(" ")),
+        ["date", "lt", ref end @ ..] if is_time(end) => date("lt").with("end", end.join(" ")),
+        ["date", "in_range", ref range @ ..] => match *Vec::from_iter(range.split(|word| *word == "to")) {
+            [start, end] if is_time(start) && is_time(end) => {
+                date("in_range").with("start", start.join(" ")).with("end", end.join(" "))
+            }
+            _ => unread(),
+        },
         ["date" | "date-spec", ..] => unread(),
         [name, operation, value] => {
             let (kind, operation) = operation.split_once(':').unwrap_or(("", operation));

@@ -58,6 +58,22 @@ impl<'a> Preview<'a> {
         Ok(disturbances)
     }
 
+    /// Adds a fencing that Pacemaker is still trying, and the actions that wait for it. A repair lets them happen at once.
+    pub(super) fn with_pending_fencing(
+        &self,
+        report: &CheckReport,
+        mut disturbances: Vec<Disturbance>,
+    ) -> Result<Vec<Disturbance>, String> {
+        let mut pending = self.scheduler.clone()?.pending_disturbances(self.wiring, report)?;
+        if pending.iter().all(|it| it.action != "fence") {
+            return Ok(disturbances);
+        }
+
+        disturbances.retain(|disturbance| !pending.contains(disturbance));
+        pending.append(&mut disturbances);
+        Ok(pending)
+    }
+
     /// Returns whether the input shows the state of the nodes.
     pub(super) fn has_status(&self) -> bool {
         self.wiring.has_status()

@@ -99,6 +99,10 @@ impl Planner<'_> {
             answer = search.disturbances(&proved);
         }
 
+        // That fencing is the purpose of the repair, so it is announced, but is no objection.
+        if !proved.filled.is_empty() {
+            answer = answer.and_then(|disturbances| self.preview.with_pending_fencing(report, disturbances));
+        }
         let effect = match answer {
             Ok(disturbances) => PlanEffect::Predicted { disturbances, has_status: self.preview.has_status() },
             Err(reason) => PlanEffect::Unknown { reason },

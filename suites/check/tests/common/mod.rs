@@ -166,6 +166,10 @@ impl ClusterScheduler for IdleScheduler {
         Ok(wiring.cib.clone())
     }
 
+    fn pending_disturbances(&self, _: &ClusterWiring, _: &CheckReport) -> Result<Vec<Disturbance>, String> {
+        Ok(Vec::new())
+    }
+
     fn next_disturbances(&self, _: &Element) -> Result<Vec<Disturbance>, String> {
         Ok(Vec::new())
     }

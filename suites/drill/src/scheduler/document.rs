@@ -31,7 +31,15 @@ impl fmt::Debug for GivenCib {
 impl GivenCib {
     /// `original` is the root of the CIB as it was read. `has_schema` says whether the nodes have its schema.
     pub(crate) fn new(mut cib: Element, original: &Element, has_schema: bool) -> Self {
-        cib.visit(&mut |set| set.children.retain(|it| it.name != "nvpair" || !is_secret(it.get("name"))));
+        // A node attribute such as `hsm_token` only looks like a secret, if a constraint places services by it.
+        let readers =
+            [("expression", "attribute"), ("rule", "score-attribute"), ("rsc_colocation", "node-attribute")];
+        let names = readers
+            .iter()
+            .flat_map(|(kind, name)| cib.all(kind).into_iter().map(|it| it.get(name).to_owned()));
+        let needed = BTreeSet::from_iter(names);
+        let may_stay = |name: &str| !is_secret(name) || needed.contains(name);
+        cib.visit(&mut |set| set.children.retain(|it| it.name != "nvpair" || may_stay(it.get("name"))));
 
         // The scheduler needs an old schema to upgrade the CIB. With any, it validates the CIB after each action.
         let schema = original.get("validate-with");
@@ -45,6 +53,11 @@ impl GivenCib {
 
     pub(super) fn has_resource(&self, id: &str) -> bool {
         ["primitive", "bundle"].iter().flat_map(|kind| self.0.all(kind)).any(|it| it.get("id") == id)
+    }
+
+    /// Returns the names of the remote nodes. A guest node is not among them, because it is lost with its host.
+    pub(super) fn remote_nodes(&self) -> Vec<&str> {
+        remote_nodes(&self.0)
     }
 
     /// Returns whether the status shows where the services run.
@@ -159,6 +172,11 @@ impl GivenCib {
         }
         cib
     }
+}
+
+pub(super) fn remote_nodes(cib: &Element) -> Vec<&str> {
+    let is_connection = |it: &&Element| it.get("provider") == "pacemaker" && it.get("type") == "remote";
+    cib.all("primitive").into_iter().filter(is_connection).map(|it| it.get("id")).collect()
 }
 
 fn bring_online(cib: &mut Element, member: &str) {

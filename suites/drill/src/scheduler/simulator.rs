@@ -67,7 +67,16 @@ pub(super) fn blueprint(system: &Path) -> ClusterBlueprint {
 
 impl Simulator<'_> {
     /// Lets a node fail, and runs transitions until nothing changes. Between them, the agents set their attributes.
-    pub(super) fn settle(&mut self, cib: Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
+    pub(super) fn settle(
+        &mut self,
+        mut cib: Element,
+        mut lost: Option<&str>,
+    ) -> Result<SettledCluster, DrillError> {
+        // A simulation would just connect to a remote node again. In standby, that node takes no service either.
+        if let Some(node) = lost.take_if(|node| document::remote_nodes(&cib).contains(node)) {
+            document::set_attribute(&mut cib, node, "standby", "on");
+        }
+
         let mut cluster = SettledCluster { cib, ..SettledCluster::default() };
         for number in 0..TRANSITIONS_MAX {
             let mut next = self.run_transition(&cluster.cib, lost.filter(|_| number == 0))?;

@@ -33,10 +33,19 @@ impl ClusterScheduler for InstalledScheduler<'_> {
         let mut outages = Vec::from_iter(unmanaged(&given));
         if !given.services.is_empty() {
             let question = given.question().ok_or(NO_NODES)?;
-            outages.extend(scheduler::find_outages(&question, given.tool, self.stop).map_err(reason)?);
+            match scheduler::find_outages(&question, given.tool, self.stop) {
+                Err(error @ DrillError::Unsupported(_)) => outages.push(refusal(error)),
+                found => outages.extend(found.map_err(reason)?),
+            }
             outages.extend(doubts(&given));
         }
-        Ok(LossForecast { services: given.services.len(), outages, assumptions: assumptions(&given, wiring) })
+        let offline = given.cib.offline_nodes(given.members.iter().map(String::as_str));
+        Ok(LossForecast {
+            services: given.services.len(),
+            outages,
+            offline: offline.into_iter().map(str::to_owned).collect(),
+            assumptions: assumptions(&given, wiring),
+        })
     }
 
     fn settle(&self, wiring: &ClusterWiring, report: &CheckReport) -> Result<Element, String> {
@@ -45,8 +54,17 @@ impl ClusterScheduler for InstalledScheduler<'_> {
             return Err(format!("the scheduler needs the CIB as XML to judge the failure of {failure}"));
         }
 
-        let has_quorum = wiring.has_status().then(|| wiring.cib.attribute("have-quorum").is_none_or(is_true));
-        scheduler::settle(&given.question().ok_or(NO_NODES)?, has_quorum, self.stop).map_err(reason)
+        scheduler::settle(&given.question().ok_or(NO_NODES)?, has_quorum(wiring), self.stop).map_err(reason)
+    }
+
+    fn pending_disturbances(
+        &self,
+        wiring: &ClusterWiring,
+        report: &CheckReport,
+    ) -> Result<Vec<Disturbance>, String> {
+        let Some(has_quorum) = has_quorum(wiring) else { return Ok(Vec::new()) };
+        let given = GivenCluster::new(wiring, report, Path::new("/"));
+        self.next_disturbances(&given.question().ok_or(NO_NODES)?.as_it_is(has_quorum))
     }
 
     fn next_disturbances(&self, cib: &Element) -> Result<Vec<Disturbance>, String> {
@@ -64,6 +82,11 @@ impl ClusterScheduler for InstalledScheduler<'_> {
     }
 }
 
+/// Returns whether the cluster has quorum, if the input has a status.
+fn has_quorum(wiring: &ClusterWiring) -> Option<bool> {
+    wiring.has_status().then(|| wiring.cib.attribute("have-quorum").is_none_or(is_true))
+}
+
 /// Returns whether a CIB has no service, and has never run anything on its nodes, which are all online.
 fn has_nothing_to_disturb(cib: &Element) -> bool {
     let states = cib.all("node_state");
@@ -79,6 +102,16 @@ fn reason(error: DrillError) -> String {
         DrillError::Unsupported(words) => format!("crm_simulate failed ({words})"),
         DrillError::Interrupted => "the check was interrupted".to_owned(),
         other => other.to_string(),
+    }
+}
+
+/// The cluster's own scheduler may fail in the same way, so this is no pass.
+fn refusal(error: DrillError) -> ServiceOutage {
+    ServiceOutage {
+        intent: OutageIntent::Unknown,
+        lost: Vec::new(),
+        statement: format!("The services may not fail over, because {}.", reason(error)),
+        advice: "Correct the errors that `crm_verify --live-check --verbose` finds, and look for a loop among the order constraints.".to_owned(),
     }
 }
 
