@@ -390,12 +390,29 @@ impl<'a> ReportComparer<'a> {
             return None;
         }
         let (status, what) = match self.new.result(identity.pair, finding).as_deref() {
+            Some([]) if self.may_have_another_id(identity) => (
+                FindingChange::NotTested,
+                "it may be the finding of its kind that is not comparable".to_owned(),
+            ),
             Some([]) if finding.is_reliable() => (FindingChange::Fixed, String::new()),
             Some([]) => (FindingChange::NotTested, describe_unreliable(finding)),
             Some(_) => (FindingChange::Same, String::new()),
             None => (FindingChange::NotTested, String::new()),
         };
         Some(ComparedFinding { status, finding, what, worse: false })
+    }
+
+    /// Returns whether the new report has a finding of the same kind in cases that the old run did not play. The same
+    /// bug may show there, because a later release plays other cases.
+    fn may_have_another_id(&self, old: FindingKey<'a>) -> bool {
+        let of_kind = self
+            .new
+            .findings
+            .iter()
+            .filter(|(new, _)| FindingKey { conditions: old.conditions, ..**new } == old);
+        of_kind
+            .flat_map(|(_, findings)| findings)
+            .any(|new| self.judge_new(new).status == FindingChange::NotComparable)
     }
 }
 

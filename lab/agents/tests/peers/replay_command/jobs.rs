@@ -120,9 +120,7 @@ fn a_loop_may_run_in_any_order_but_must_not_hide_a_failure() {
     run(&fixture, "test job --device 192.0.2.2 --fault not-done").assert_success();
 
     fixture.edit("script", "|| exit 1", "|| [ $host = 2 ] || exit 1");
-    run(&fixture, "test job --device 192.0.2.2 --cases 1 --json r.json")
-        .assert_exit(Exit::Findings)
-        .assert_prints("on 192.0.2.2");
+    run(&fixture, "test job --first --json r.json").assert_exit(Exit::Findings).assert_prints("on 192.0.2.2");
     let again = fixture.read_json("r.json")["findings"][0]["replay"].as_str().unwrap().to_owned();
     shell(&fixture, &again).assert_exit(Exit::Findings);
 

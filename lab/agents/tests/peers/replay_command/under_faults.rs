@@ -44,7 +44,7 @@ fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
     let fixture = with_waiting_script();
     fixture.edit("script", "grep -q 'is off' &&", "grep -q 'is on' ||");
 
-    let run = test(&fixture, "--fault 'not-done + drop@after-order' --json r.json", "./script");
+    let run = test(&fixture, "--first --json r.json", "./script");
 
     run.assert_exit(Exit::Findings).assert_prints("reports success while the server still runs");
     run.assert_prints("script:4").assert_never_prints("agent");
@@ -107,14 +107,14 @@ fn a_dropped_wait_and_an_endless_one_fail() {
 fn a_command_that_does_not_wait_has_one_finding_unless_that_is_allowed() {
     let (fixture, command, _) = with_ipmitool(&["off"]);
 
-    test(&fixture, "--cases 12 --json r.json", &format!("{command} off")).assert_exit(Exit::Findings);
+    test(&fixture, "--json r.json", &format!("{command} off")).assert_exit(Exit::Findings);
     let findings = fixture.read_json("r.json")["findings"].as_array().unwrap().clone();
     let failing = findings.iter().filter(|it| it["expected"].is_null()).map(|it| &it["symptom"]);
     assert_eq!(Vec::from_iter(failing), ["no-wait"]);
     assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
 
     test(&fixture, "--no-wait", &format!("{command} off")).assert_success().assert_prints("SAFE.");
-    test(&fixture, "--no-wait --cases 3", &format!("sh -c '{command} off; true'"))
+    test(&fixture, "--no-wait --first", &format!("sh -c '{command} off; true'"))
         .assert_exit(Exit::Findings)
         .assert_prints("has not accepted");
 }

@@ -321,7 +321,7 @@ fn a_tested_or_replayed_script_changes_no_file() {
     fixture.write("script", format!("mkdir lock || exit 1\nrm -r data\necho done >log\n{command} off"));
 
     for machine in Machine::PROTECTED {
-        for verb in ["test off.jsonl --no-wait --cases 2", "replay off.jsonl"] {
+        for verb in ["test off.jsonl --no-wait --cases 3", "replay off.jsonl"] {
             machine.run(&fixture, &format!("fencelab {verb} -- sh script")).assert_success();
         }
         assert!(fixture.read("data/disk") == "precious" && !fixture.path("lock").exists());

@@ -51,7 +51,7 @@ fn a_script_has_the_same_findings_on_both_machines() {
 
     let [usual, filtered] = Machine::PROTECTED.map(|machine| {
         machine
-            .run(&fixture, "fencelab test off.jsonl --cases 10 --seed 1 --json r.json -- ./script")
+            .run(&fixture, "fencelab test off.jsonl --cases 40 --seed 1 --json r.json -- ./script")
             .assert_exit(Exit::Findings);
         let report = fixture.read_json("r.json");
         Vec::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["id"].clone()))
@@ -71,7 +71,7 @@ fn a_blocked_write_gives_neither_a_pass_nor_a_finding() {
 
     for (script, usual) in [(careless, Exit::Findings), (careful, Exit::Success), (tidy, Exit::Success)] {
         fixture.write("script", format!("cd '{}'\n{script}", fixture.path_text("")));
-        let test = "fencelab test off.jsonl --no-wait --cases 3 -- sh script";
+        let test = "fencelab test off.jsonl --no-wait --cases 30 -- sh script";
 
         Machine::Usual.run(&fixture, test).assert_exit(usual);
         run(&fixture, test).assert_exit(Exit::Untested).assert_prints("could not change");

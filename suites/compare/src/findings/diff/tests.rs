@@ -45,6 +45,15 @@ fn new_and_fixed_need_that_the_other_run_played_the_case() {
 }
 
 #[test]
+fn a_finding_that_may_only_have_another_id_is_not_fixed() {
+    let old = run(vec![lie(&[1])], &[]);
+    let renamed = Finding { conditions: vec![Condition::ByName], ..lie(&[2]) };
+
+    let statuses = [FindingChange::NotComparable, FindingChange::NotTested];
+    assert_compares(&old, &run(vec![renamed], &[1]), &statuses, Undecided);
+}
+
+#[test]
 fn a_property_that_the_old_report_lacks_fails_nothing() {
     let with_crash_cell = |findings| {
         let mut report = run(Vec::new(), &[1]);
