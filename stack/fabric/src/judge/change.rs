@@ -43,6 +43,8 @@ pub(super) struct FigureRuns {
     pub(super) costs: Vec<f64>,
     /// For the time of a request and its reply, the fastest one of each run. It did not have to wait for a processor.
     pub(super) fastest: Vec<f64>,
+    /// Whether a run has so few messages that on a busy machine, all of them may have had to wait.
+    pub(super) is_short: bool,
 }
 
 /// How the machines and the link combine in a figure.
@@ -267,11 +269,11 @@ mod tests {
     const NO_CONTROL: HostEvidence = HostEvidence::Unknown { points_to_processors: false };
 
     fn rates(runs: &[f64]) -> FigureRuns {
-        FigureRuns { costs: runs.iter().map(|rate| rate.recip()).collect(), fastest: Vec::new() }
+        FigureRuns { costs: runs.iter().map(|rate| rate.recip()).collect(), ..FigureRuns::default() }
     }
 
     fn times(usual: f64, fastest: f64) -> FigureRuns {
-        FigureRuns { costs: vec![usual; 5], fastest: vec![fastest; 5] }
+        FigureRuns { costs: vec![usual; 5], fastest: vec![fastest; 5], is_short: false }
     }
 
     /// Returns the controls of an idle host `a`, and of a host `b` with these costs.

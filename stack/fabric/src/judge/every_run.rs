@@ -109,7 +109,9 @@ impl RunRule {
         let best = best_run(&runs.costs);
         let is_slow = |(index, &cost): (usize, &f64)| {
             let fastest = runs.fastest.get(index).copied();
-            let rise = fastest.and_then(|fastest| self.target.rise_of_fastest(fastest));
+            let is_telling = !(self.is_busy && runs.is_short);
+            let rise =
+                fastest.filter(|_| is_telling).and_then(|fastest| self.target.rise_of_fastest(fastest));
             // On a busy machine, the usual message waits for a processor, and only the fastest one shows the link.
             let is_late = rise.is_some() || !(self.target.accepts(cost) || self.is_busy && fastest.is_some());
             // If busy processors set the pace of even the best run, they can slow down any other one.
@@ -217,6 +219,18 @@ fn comes_and_goes(runs: &FigureRuns, are_slow: &[bool]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn on_a_busy_machine_a_run_of_a_few_late_messages_is_not_slow() {
+        let kind = CostKind::Time { resolution: 0.0 };
+        let target = CostTarget { kind, usual: 90.0, fastest: Some(80.0), tolerance: TOLERANCE };
+        let slow_runs = |is_busy, is_short| {
+            let runs = FigureRuns { costs: vec![90.0, 1400.0], fastest: vec![80.0, 1300.0], is_short };
+            RunRule { target, is_busy }.count(&runs)[0].slow
+        };
+
+        assert_eq!([slow_runs(true, true), slow_runs(true, false), slow_runs(false, true)], [0, 1, 1]);
+    }
 
     #[test]
     fn the_chance_is_that_of_fishers_test() {

@@ -142,7 +142,7 @@ impl<'a> ComparedTransport<'a> {
     pub(super) fn detection(self, old: &DetectionTimes) -> Option<KeyComparison> {
         let new = self.new.detection.iter().find(|new| new.how == old.how && new.token_ms == old.token_ms)?;
         let [before, now] =
-            [old, new].map(|times| FigureRuns { costs: times.runs_ms.clone(), fastest: Vec::new() });
+            [old, new].map(|times| FigureRuns { costs: times.runs_ms.clone(), ..FigureRuns::default() });
         let what = Repeatable::Detection(old.how);
         let evidence = self.measured().evidence(&what, false, |control| {
             Some(self.measured().time_costs(control, "latency")?.map(|us| us / 1e3))

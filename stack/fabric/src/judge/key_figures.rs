@@ -185,15 +185,18 @@ impl KeyFigure {
 
     /// Returns the runs of a time or a rate, converted so that less is better.
     pub(super) fn costs(&self, case: &MeasuredCase, settings: &BenchSettings) -> FigureRuns {
-        let fastest = match self.kind {
+        const MESSAGES_MIN: u64 = 20;
+
+        let turns = match self.kind {
             KeyKind::Time { distribution, statistic: Turn } => {
-                case.runs.iter().filter_map(|run| Some(run.quantiles.get(distribution)?.min)).collect()
+                case.runs.iter().filter_map(|run| run.quantiles.get(distribution)).collect()
             }
             _ => Vec::new(),
         };
         FigureRuns {
             costs: self.runs(case, settings).into_iter().map(|run| self.cost(run)).collect(),
-            fastest,
+            fastest: turns.iter().map(|run| run.min).collect(),
+            is_short: turns.iter().any(|run| run.count < MESSAGES_MIN),
         }
     }
 

@@ -230,6 +230,7 @@ pub(super) fn pair_runs(pair: &HostPair, probe: PairProbe) -> FigureRuns {
         _ => FigureRuns {
             costs: pair.latencies(),
             fastest: pair.pings().map(|run| run.least_latency_us).collect(),
+            is_short: false,
         },
     }
 }
@@ -239,7 +240,7 @@ pub(super) fn runs_in_rounds(pair: &HostPair, sender: usize) -> FigureRuns {
 }
 
 fn rate_runs(gigabits: Vec<f64>) -> FigureRuns {
-    FigureRuns { costs: gigabits.into_iter().map(f64::recip).collect(), fastest: Vec::new() }
+    FigureRuns { costs: gigabits.into_iter().map(f64::recip).collect(), ..FigureRuns::default() }
 }
 
 /// Returns the losses of each run with full frames, or else with short messages.

@@ -60,7 +60,7 @@ impl UnsettledFigure {
                 Repeatable::Detection(times.how),
                 title,
                 CostKind::Time { resolution: 0.0 },
-                &FigureRuns { costs: times.runs_ms.clone(), fastest: Vec::new() },
+                &FigureRuns { costs: times.runs_ms.clone(), ..FigureRuns::default() },
             );
         }
         unsettled
