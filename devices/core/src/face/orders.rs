@@ -31,11 +31,13 @@ pub struct Setting {
     pub target: String,
     /// A number that it shares with the recorded writes of the same values, or `None` if there are none.
     pub recorded_as: Option<usize>,
+    /// Whether it has its effect again when it is repeated, as a `POST` does.
+    pub acts_each_time: bool,
 }
 
 impl Setting {
     pub(crate) fn new(name: String, target: String) -> Self {
-        Self { name, target, recorded_as: None }
+        Self { name, target, recorded_as: None, acts_each_time: false }
     }
 }
 
@@ -44,8 +46,8 @@ impl Setting {
 pub struct RecordedSetting {
     /// What was written.
     pub setting: Setting,
-    /// Whether a server was started after it. A boot device that comes after the start has no effect.
-    pub precedes_start: bool,
+    /// How often a server was started after it. A boot device that comes after its start has no effect.
+    pub later_starts: usize,
 }
 
 /// A setting that an emulated device has accepted.

@@ -107,10 +107,12 @@ impl<E> JobScript<E> {
     /// Returns the writes that the real device has accepted, except for the power commands.
     pub(crate) fn settings(&self) -> Vec<RecordedSetting> {
         let accepted = Vec::from_iter(self.steps.iter().filter(|step| step.is_accepted));
-        let last_start = accepted.iter().rposition(|step| step.role == StepRole::Power { starts: true });
+        let starts = Vec::from_iter(
+            (0..accepted.len()).filter(|it| accepted[*it].role == StepRole::Power { starts: true }),
+        );
         let settings = accepted.iter().enumerate().filter_map(|(index, step)| {
-            let precedes_start = last_start.is_some_and(|start| index < start);
-            Some(RecordedSetting { setting: step.setting()?.clone(), precedes_start })
+            let later_starts = starts.len() - starts.partition_point(|start| *start < index);
+            Some(RecordedSetting { setting: step.setting()?.clone(), later_starts })
         });
         settings.collect()
     }

@@ -4,10 +4,11 @@
 //! recorded states and has the last one. [`CommandPromise::Accepted`] keeps only the first half.
 
 pub(crate) mod change;
+mod settings;
 
 use std::time::Duration;
 
-use fencelab_devices::{AcceptedOrder, Power, PowerCommand, RecordedSetting};
+use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
 use fencelab_learn::RecordedJob;
 
 use crate::model::case::{Action, Case};
@@ -85,42 +86,9 @@ pub(crate) fn find_flaw(job: &RecordedJob, promise: CommandPromise, run: &AgentR
     let plugs = Vec::from_iter(job.plugs().into_iter().map(|plug| PlugJob::new(job, plug, run)));
     let of_states =
         plugs.iter().filter(|_| promise == CommandPromise::NewState).filter_map(PlugJob::state_flaw);
-    let flaws = plugs.iter().filter_map(PlugJob::command_flaw).chain(setting_flaw(job, run)).chain(of_states);
+    let flaws =
+        plugs.iter().filter_map(PlugJob::command_flaw).chain(settings::find_flaw(job, run)).chain(of_states);
     flaws.min_by_key(|flaw| matches!(flaw, JobFlaw::Misreported(..)))
-}
-
-/// Checks that the device has accepted the recorded settings of each target in their order, and no other one last.
-fn setting_flaw(job: &RecordedJob, run: &AgentRun) -> Option<JobFlaw> {
-    let device = run.device.as_ref()?;
-    let last_start = device.orders.iter().rfind(|order| order.command.starts()).map(|order| order.at);
-    // For each recorded setting, the index of the accepted one that stands for it.
-    let mut found: Vec<usize> = Vec::new();
-    for (number, RecordedSetting { setting, precedes_start }) in job.settings.iter().enumerate() {
-        let name = || setting.name.clone();
-        // A setting that is repeated counts once, so the search includes the previous one.
-        let previous = job.settings[..number].iter().rposition(|it| it.setting.target == setting.target);
-        let from = previous.map_or(0, |previous| found[previous]);
-        let Some(index) = (from..device.settings.len()).find(|it| device.settings[*it].setting == *setting)
-        else {
-            return Some(JobFlaw::NoSetting(name()));
-        };
-        found.push(index);
-
-        let deadline = last_start.filter(|_| *precedes_start).unwrap_or(Duration::MAX);
-        if device.settings[index].at > deadline {
-            return Some(JobFlaw::LateSetting(name()));
-        }
-        let mut later =
-            job.settings[number + 1..].iter().filter(|it| it.precedes_start || deadline == Duration::MAX);
-        let is_last = later.all(|it| it.setting.target != setting.target);
-        let last = device.settings.iter().rfind(|it| it.setting.target == setting.target && it.at < deadline);
-        if is_last
-            && last.is_some_and(|last| last.setting != *setting && last.at >= device.settings[index].at)
-        {
-            return Some(JobFlaw::ReplacedSetting(name()));
-        }
-    }
-    None
 }
 
 /// A cycle is an off and an on, so a command may use either form.

@@ -94,7 +94,7 @@ impl BlockedAttempts {
             OtherHost::Address(address) if !may_be_device(address.port()) => {
                 Some(format!("--allow-host {address}"))
             }
-            OtherHost::Name(name) => Some(format!("--allow-host {}:PORT", name.escape_debug())),
+            // A name is blocked before the command shows the port that it wants.
             _ => None,
         });
         match options.collect::<Option<Vec<_>>>() {
@@ -210,6 +210,11 @@ mod tests {
         };
 
         assert!(advice(&["192.0.2.9:8200"]).contains("--allow-host 192.0.2.9:8200; each run"));
+        let named = BlockedAttempts {
+            hosts: [OtherHost::Name("bmc2".to_owned())].into(),
+            ..BlockedAttempts::default()
+        };
+        assert!(!named.host_advice().contains("--allow-host"));
         for device in ["192.0.2.2:623", "192.0.2.2:8000"] {
             assert!(!advice(&["192.0.2.9:8200", device]).contains("--allow-host"), "{device}");
         }

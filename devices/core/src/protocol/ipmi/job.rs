@@ -117,6 +117,10 @@ fn changes_nothing(request: &Request) -> bool {
         (NetFn::CHASSIS, [parameter, ..]) if request.command == number::SET_SYSTEM_BOOT_OPTIONS => {
             parameter & 0x7f < boot_options::BOOT_FLAGS
         }
+        // Operation 3 only tests a password (IPMI 2.0 §22.30).
+        (NetFn::APP, [_, operation, ..]) if request.command == number::SET_USER_PASSWORD => {
+            operation & 3 == 3
+        }
         // Parameter 0 is "set in progress". Those of a channel follow its number.
         (NetFn::TRANSPORT, [_, 0, ..]) | (NetFn::APP | NetFn::SENSOR, [0, ..])
             if name.ends_with(" Parameters") =>

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_transcript::Transcript;
+use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Request, Response};
 use serde_json::Value;
 
@@ -34,6 +35,19 @@ impl RedfishStep {
     /// Returns the resource that it changes. That of an action is the one which offers the action.
     pub(super) fn resource(&self) -> &str {
         resource_of(&self.path)
+    }
+
+    /// Returns whether a request names the recorded users. Those of a login may differ, but those of a write are its values.
+    pub(super) fn has_same_users(&self, request: &Request) -> bool {
+        let [recorded, sent] =
+            [&self.request, request].map(|it| serde_json::from_slice::<Value>(&it.body).unwrap_or_default());
+        let mut is_same = true;
+        visit_leaves(&recorded, "", &mut |pointer, value| {
+            let is_user = pointer.to_lowercase().ends_with("username");
+            let is_known = value.as_str().is_some_and(|name| !name.contains(PLACEHOLDER));
+            is_same &= !is_user || !is_known || sent.pointer(pointer) == Some(value);
+        });
+        is_same
     }
 }
 
@@ -142,7 +156,7 @@ pub(super) fn setting_of(request: &Request, is_recorded: bool) -> Setting {
     // An insertion and an ejection replace each other.
     let target =
         if path.ends_with("Media") { resource_of(&path).to_owned() } else { format!("{path} {pointers:?}") };
-    Setting::new(name, target)
+    Setting { acts_each_time: request.method == "POST", ..Setting::new(name, target) }
 }
 
 fn resource_of(path: &str) -> &str {

@@ -102,3 +102,16 @@ fn the_writes_to_an_unknown_object_are_judged_but_not_the_power() {
 
     run(&fixture, "test job --cases 4").assert_exit(Exit::Findings).assert_prints("3.1.7 = 2");
 }
+
+#[test]
+fn the_user_that_a_write_names_is_one_of_its_values() {
+    let script = r#"curl -fsSk -m 20 -u "admin:$(<password)" --json '{"Image": "http://images/a.iso", "UserName": "alice"}' \
+        https://192.0.2.1/redfish/v1/Systems/1/VirtualMedia/Cd/Actions/VirtualMedia.InsertMedia"#;
+    let steps = "fencelab record --link redfish --device 192.0.2.1 -o job -- ./script";
+    let fixture = record(script, &[(1, "generic/redfish --port 443")], steps);
+    run(&fixture, "replay job").assert_success();
+
+    fixture.edit("script", "alice", "bobby");
+
+    run(&fixture, "replay job").assert_exit(Exit::Findings).assert_prints("the job has changed");
+}

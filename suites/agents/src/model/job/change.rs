@@ -1,6 +1,6 @@
 //! Compares the run of a command on a healthy device with its recording.
 
-use fencelab_devices::PowerCommand;
+use fencelab_devices::{PowerCommand, Setting};
 use fencelab_learn::RecordedJob;
 
 use super::find_flaw;
@@ -18,11 +18,13 @@ pub(crate) fn unrecorded_writes(run: &AgentRun) -> Vec<String> {
     changes
 }
 
-/// Returns the first recorded write that a run has left out, or a power command that it has added.
+/// Returns the first recorded write that a run has left out, or one that it has added.
 pub(crate) fn other_write(job: &RecordedJob, run: &AgentRun) -> Option<String> {
     let flaw = further_command(job, run, |plug| !job.plugs().contains(&plug))
         .or_else(|| find_flaw(job, CommandPromise::Accepted, run))
-        .or_else(|| further_command(job, run, |_| true))?;
+        .or_else(|| further_command(job, run, |_| true))
+        .or_else(|| job.plugs().into_iter().find_map(|plug| further_stop(job, run, plug)));
+    let Some(flaw) = flaw else { return further_setting(job, run) };
     Some(match flaw {
         JobFlaw::NoSetting(name) => format!("it no longer writes {name}"),
         JobFlaw::NoCommand(command, plug) => {
@@ -48,4 +50,35 @@ fn further_command(job: &RecordedJob, run: &AgentRun, is_wanted: impl Fn(&str) -
         !job.plugs().contains(&plug.as_str()) || !is_stop && count(&orders[..=*index]) > count(&job.commands)
     })?;
     Some(JobFlaw::OtherCommand(*command, plug.clone()))
+}
+
+/// Finds a stop beyond the recorded ones, or a hard one in place of a shutdown. A restart may begin with a stop.
+fn further_stop(job: &RecordedJob, run: &AgentRun, plug: &str) -> Option<JobFlaw> {
+    use PowerCommand::{Cycle, Off, Reset, SoftOff};
+
+    let orders = run.device.iter().flat_map(|it| &it.orders).filter(|order| order.plug == plug);
+    let mut sent = Vec::from_iter(orders.map(|order| order.command));
+    // A stop may be repeated, or be forced after a shutdown.
+    sent.dedup_by(|later, earlier| [*later, *earlier].iter().all(|it| matches!(it, Off | SoftOff)));
+    sent.retain(|command| matches!(command, Off | SoftOff | Cycle));
+
+    let count = |kinds: &[PowerCommand]| {
+        job.commands.iter().filter(|it| it.1 == plug && kinds.contains(&it.0)).count()
+    };
+    let mut hard = sent.iter().filter(|command| **command != SoftOff);
+    let further = hard.nth(count(&[Off, Cycle, Reset])).or(sent.get(count(&[Off, SoftOff, Cycle, Reset])))?;
+    Some(JobFlaw::OtherCommand(*further, plug.to_owned()))
+}
+
+/// Names a recorded setting that a run has written more often. A client may send a datagram twice.
+fn further_setting(job: &RecordedJob, run: &AgentRun) -> Option<String> {
+    let mut sent = Vec::from_iter(run.device.iter().flat_map(|it| &it.settings).map(|it| &it.setting));
+    sent.dedup_by(|later, earlier| later == earlier && !later.acts_each_time);
+
+    let is_further = |setting: &&Setting| {
+        let recorded = job.settings.iter().filter(|it| it.setting == **setting).count();
+        recorded > 0 && sent.iter().filter(|it| *it == setting).count() > recorded
+    };
+    let setting = sent.iter().copied().find(is_further)?;
+    Some(format!("it writes {} more often than in the recording", setting.name))
 }

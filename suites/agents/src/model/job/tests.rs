@@ -1,5 +1,5 @@
 use PowerCommand::{Cycle, Off, On, Reset, SoftOff};
-use fencelab_devices::{AcceptedSetting, Setting};
+use fencelab_devices::{AcceptedSetting, RecordedSetting, Setting};
 
 use super::*;
 use crate::model::conduct::DeviceNotes;
@@ -101,40 +101,48 @@ fn only_a_false_report_excuses_a_restart_that_stays_off() {
     assert_eq!(judge_after_report(30), Some(JobFlaw::Misreported(Power::On, PLUG.to_owned())));
 }
 
-/// The letter of a setting is its target, and the case of the letter is its value.
+/// The letter of a setting is its target, and the case of the letter is its value. `p` is a `POST`.
 fn setting(letter: char) -> Setting {
     let (name, target) = (letter.to_string(), letter.to_lowercase().to_string());
-    Setting { name, target, recorded_as: Some(letter as usize) }
+    Setting { name, target, recorded_as: Some(letter as usize), acts_each_time: letter == 'p' }
 }
 
-/// Judges settings around a restart, which is written as `!`.
-fn flaw_of_settings(recorded: &str, accepted: &str) -> Option<JobFlaw> {
-    let letters = |text: &str| {
-        let start = text.find('!').unwrap();
-        Vec::from_iter(
-            text.char_indices().filter(|it| it.1 != '!').map(|(at, it)| (10 + at - start, setting(it))),
-        )
-    };
-    let settings = letters(recorded)
-        .into_iter()
-        .map(|(at, setting)| RecordedSetting { setting, precedes_start: at < 10 });
-    let job = RecordedJob { settings: settings.collect(), ..job(&[Reset]) };
-    let mut run = run(&[Reset], &[Power::On]);
-    let settings = letters(accepted).into_iter().map(|(at, setting)| AcceptedSetting {
-        at: second(at),
+/// Returns a job and a run of settings and of restarts, which are written as `!`.
+fn with_settings(recorded: &str, accepted: &str) -> (RecordedJob, AgentRun) {
+    let restarts = |text: &str| vec![Reset; text.matches('!').count()];
+    let settings = recorded.char_indices().filter(|it| it.1 != '!').map(|(at, letter)| RecordedSetting {
+        setting: setting(letter),
+        later_starts: restarts(&recorded[at..]).len(),
+    });
+    let job = RecordedJob { settings: settings.collect(), ..job(&restarts(recorded)) };
+
+    let mut run = run(&restarts(accepted), &[Power::On]);
+    let settings = accepted.char_indices().filter(|it| it.1 != '!').map(|(at, letter)| AcceptedSetting {
+        at: second(10 * restarts(&accepted[..at]).len() + at + 1),
         exchange: 1,
-        setting,
+        setting: setting(letter),
     });
     run.device.as_mut().unwrap().settings.extend(settings);
+    (job, run)
+}
 
+fn flaw_of_settings(recorded: &str, accepted: &str) -> Option<JobFlaw> {
+    let (job, run) = with_settings(recorded, accepted);
     find_flaw(&job, CommandPromise::Accepted, &run)
 }
 
 #[test]
 fn settings_may_be_repeated_and_those_of_different_targets_swapped() {
-    for (recorded, accepted) in
-        [("ab!", "ba!"), ("aa!", "a!"), ("aA!", "aaA!"), ("a!A", "a!A"), ("a!", "a!A")]
-    {
+    for (recorded, accepted) in [
+        ("ab!", "ba!"),
+        ("aa!", "a!"),
+        ("aA!", "aaA!"),
+        ("a!A", "a!A"),
+        ("a!", "a!A"),
+        ("a!A!", "a!A!"),
+        ("a!A!", "a!A!!"),
+        ("a!a!", "aa!a!"),
+    ] {
         assert_eq!(flaw_of_settings(recorded, accepted), None, "{recorded} {accepted}");
     }
 }
@@ -147,6 +155,11 @@ fn a_setting_must_come_in_its_order_and_before_the_start() {
         ("aA!", "Aa!", JobFlaw::NoSetting("A".to_owned())),
         ("a!", "!a", JobFlaw::LateSetting("a".to_owned())),
         ("a!", "aA!", JobFlaw::ReplacedSetting("a".to_owned())),
+        ("a!a!", "a!!", JobFlaw::NoSetting("a".to_owned())),
+        ("aba!", "ab!", JobFlaw::NoSetting("a".to_owned())),
+        ("pp!", "p!", JobFlaw::NoSetting("p".to_owned())),
+        ("a!A!", "!aA!", JobFlaw::LateSetting("a".to_owned())),
+        ("a!A!", "aA!!", JobFlaw::ReplacedSetting("a".to_owned())),
     ] {
         assert_eq!(flaw_of_settings(recorded, accepted), Some(expected), "{recorded} {accepted}");
     }
@@ -162,5 +175,15 @@ fn a_further_start_changes_the_job_but_an_equivalent_does_not() {
             && has_changed(&[Off], &[Cycle, Off])
             && has_changed(&[], &[Off])
     );
-    assert!(!has_changed(&[Cycle], &[Off, On, On]) && !has_changed(&[SoftOff], &[Off, Off]));
+    assert!(!has_changed(&[Cycle], &[Off, On, On]) && !has_changed(&[SoftOff], &[SoftOff, Off]));
+    assert!(!has_changed(&[Reset], &[Off, On]) && !has_changed(&[Off], &[SoftOff, Off]));
+    assert!(has_changed(&[SoftOff], &[Off]) && has_changed(&[On], &[Off, On]));
+}
+
+#[test]
+fn a_further_copy_of_a_write_changes_the_job() {
+    for (recorded, sent, has_changed) in [("aA!", "aAaA!", true), ("p!", "pp!", true), ("a!", "aa!", false)] {
+        let (job, run) = with_settings(recorded, sent);
+        assert_eq!(change::other_write(&job, &run).is_some(), has_changed, "{recorded} {sent}");
+    }
 }

@@ -26,6 +26,7 @@ impl RedfishService {
         job.find_write(|step| {
             step.request.method == request.method
                 && step.path == path
+                && step.has_same_users(request)
                 && step.exchange.is_repeated_at_same_address(request, !self.face.is_plain, &self.secrets)
         })
     }
@@ -125,7 +126,13 @@ impl RedfishService {
     /// A collection that the client has had expanded holds its members.
     fn show_plugs(&self, path: &str, resource: &mut Value, plant: &Plant) {
         if resource.get(POWER_STATE).is_some() {
-            power::show(&self.face, &self.face.content().resolve(path), resource, plant);
+            // The emulator may not know the recorded chassis. With a single system, the chassis has the power of that.
+            let content = self.face.content();
+            let shown = match content.systems.as_slice() {
+                [system] if path.starts_with("/redfish/v1/Chassis/") => system.clone(),
+                _ => content.resolve(path),
+            };
+            power::show(&self.face, &shown, resource, plant);
         }
         for member in resource.get_mut("Members").and_then(Value::as_array_mut).into_iter().flatten() {
             if let Some(path) = member.get("@odata.id").and_then(address::from_link) {
