@@ -11,7 +11,7 @@ use fencelab_suites::replay::{ActionVerdict, ClientSettings, ReplayedAction};
 use fencelab_transcript::Transcript;
 
 use super::login::{self, AcceptedLogin};
-use super::login_failure::{ExpectedLogin, LoginEnd};
+use super::login_failure::{ExpectedLogin, LoginEnd, ends_with_refusal};
 use super::route::ClientRoute;
 use super::sandbox;
 use crate::report::replayed_actions::ReplayRow;
@@ -123,6 +123,7 @@ impl TranscriptClient {
 
         let end = match outcome.cause() {
             Some(cause) if cause.kind == DivergenceKind::OtherLogin => LoginEnd::Refused,
+            None if ends_with_refusal(&replayed.run.dialogue) => LoginEnd::Refused,
             None if outcome.answered > 0 => return None,
             None if replayed.output.as_ref()?.was_impatient => LoginEnd::Impatient,
             None => LoginEnd::Unknown,

@@ -2,7 +2,7 @@
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::SecretScan;
-use fencelab_transcript::{EventKind, Side, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 
 use crate::protocol::{self, LoginStage};
 
@@ -68,6 +68,15 @@ impl ExpectedLogin<'_> {
     }
 }
 
+/// Returns whether the last answer of a web server refuses the login. It may have answered public pages before.
+pub(super) fn ends_with_refusal(events: &[TranscriptEvent]) -> bool {
+    let mut status_lines = events.iter().filter_map(|event| match &event.kind {
+        EventKind::Say { from: Side::Device, body: MessageBody::Text(text) } => text.strip_prefix("HTTP/1."),
+        _ => None,
+    });
+    status_lines.next_back().is_some_and(|line| line.split(' ').nth(1) == Some("401"))
+}
+
 /// Returns the user who logs in with this event.
 fn user(event: &TranscriptEvent) -> Option<String> {
     match &event.kind {
@@ -83,8 +92,6 @@ fn user(event: &TranscriptEvent) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
-
-    use fencelab_transcript::MessageBody;
 
     use super::*;
 
