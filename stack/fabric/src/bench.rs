@@ -156,6 +156,9 @@ pub fn run(
         Err(error) if report.has_figures() => report.broken_off = Some(error.to_string()),
         ended => ended?,
     }
+    if !report.interrupted {
+        port_errors::read_last(plan, &mut report);
+    }
     report.annotate();
     Ok(report)
 }

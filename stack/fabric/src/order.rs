@@ -8,7 +8,7 @@ use crate::load::{
     ClockLoad, ClockOffset, LockLoad, LockResult, OneSidedLoad, OneSidedResult, PingPongLoad, PingPongResult,
     ReplayEvent, ReplayLoad, ReplayResult, RingEvent, RingLoad, RingNodeStatus, StreamLoad, StreamResult,
 };
-use crate::measure::{MachineCpuTime, MachineEnvironment, ProcessorAccount};
+use crate::measure::{MachineCpuTime, MachineEnvironment, PortCounters, ProcessorAccount};
 use crate::survey::HostSurvey;
 use crate::transport::{
     DeliveryGuarantees, MemoryOrder, NodeId, RdmaEndpoint, RdmaPriority, TransportKind, TransportLimits,
@@ -71,6 +71,8 @@ pub enum NodeOrder {
     CompareClocks(ClockLoad),
     /// Report how the machine has used its processors.
     ReadProcessors,
+    /// Read the error counters of the ports with these names, even if they are down. An earlier version refuses this.
+    ReadPorts(Vec<String>),
     /// Run a ping-pong.
     PingPong(PingPongLoad),
     /// Run a stream.
@@ -138,6 +140,8 @@ pub enum NodeAnswer {
     ClocksCompared(Option<ClockOffset>),
     /// The use of the machine's processors, if the node can see it.
     Processors(Option<ProcessorAccount>),
+    /// The error counters of some ports.
+    Ports(Vec<PortCounters>),
     /// A ping-pong is over.
     PingPong(Box<PingPongResult>),
     /// A stream is over.

@@ -116,12 +116,18 @@ pub struct TransportCounters {
     pub is_rnr_unknown: bool,
     /// Segments that the transport's own connections retransmitted.
     pub retransmits: u64,
+    /// Whether the kernel has not told that for some connection.
+    #[serde(default)]
+    pub are_retransmits_unknown: bool,
     /// The node to which most of them went, with their number.
     #[serde(default)]
     pub worst_receiver: Option<(NodeId, u64)>,
     /// Packets that its RDMA port retransmitted, for any program.
     #[serde(default)]
     pub port_retransmits: u64,
+    /// Whether the transport can retransmit, but the device has no known counter for that.
+    #[serde(default)]
+    pub are_port_retransmits_unknown: bool,
     /// Links that were lost and reconnected.
     pub reconnects: u64,
 }

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, channel};
 use crate::attachment::RdmaAttachment;
 use crate::interface;
 use crate::load::{self, LoadControl, ReplayRun};
-use crate::measure::{self, MachineCpuTime, ProcessorAccount, ProcessorBinding};
+use crate::measure::{self, MachineCpuTime, PortCounters, ProcessorAccount, ProcessorBinding};
 use crate::member::{RingMember, UnlinkedMember};
 use crate::order::{NodeAnswer, NodeOrder, REVISION};
 use crate::survey::HostSurvey;
@@ -165,6 +165,7 @@ impl NodeWorker {
                 Ok(NodeAnswer::ClocksCompared(load::compare_clocks(self.transport()?, load, control)?))
             }
             NodeOrder::ReadProcessors => Ok(NodeAnswer::Processors(ProcessorAccount::read())),
+            NodeOrder::ReadPorts(names) => Ok(NodeAnswer::Ports(PortCounters::read_named(names))),
             NodeOrder::PingPong(load) => {
                 let result = load::ping_pong(self.transport()?, &load, control)?;
                 Ok(NodeAnswer::PingPong(Box::new(result)))

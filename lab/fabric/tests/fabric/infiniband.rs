@@ -259,6 +259,26 @@ fn a_rising_error_counter_names_its_port_and_a_neighbour_loses_nothing_of_ours()
 }
 
 #[test]
+fn a_port_is_read_after_its_link_has_died_and_a_blind_counter_is_named() {
+    let (hosts, port) = with_ipoib();
+    let [symbols, downed] =
+        ["symbol_error", "link_downed"].map(|name| format!("{}/counters/{name}", port.folder()));
+    hosts.write_on(0, &symbols, "N/A (no PMA)");
+    hosts.write_on(1, &symbols, 65535);
+    hosts.write_on(1, &downed, 1);
+    hosts.write_on(1, &format!("{}/stand_in/is_dead", port.folder()), 0);
+    // The port fails when its host gets the first order for a stream of RC, so no later link can be made.
+    let fail = format!("echo 2 >b/{downed}; echo 1 >b/{}/stand_in/is_dead", port.folder());
+    hosts.run_before_order("one-sided", &fail);
+
+    let text = hosts.bench(&format!("{SHORT} --transport rc --warm-up 0")).text();
+
+    assert_has(&text, "Check the cable at port 1 of mlx5_0 on b: link_downed rose by 1");
+    assert_has(&text, "on a may have gone uncounted: its counters could not always be read");
+    assert_has(&text, "on b may have gone uncounted: symbol_error cannot count any higher");
+}
+
+#[test]
 fn the_check_names_hosts_without_an_adapter() {
     assert_has(&MadeUpHosts::new().bench("--check").stdout, "b has no RDMA adapter");
 }

@@ -148,7 +148,6 @@ pub(super) fn measure_alone(
 }
 
 /// Sends one message over each link that has worked so far. A link that has died since its round would go unseen otherwise.
-/// This also reads the error counters of the ports for the last time.
 ///
 /// # Errors
 /// A node cannot be started or reached.
@@ -167,9 +166,8 @@ pub(super) fn check_links(plan: &BenchPlan, report: &mut FabricReport) -> Result
         });
         for (nodes, links) in round.into_iter().zip(checked) {
             for (subject, link) in links? {
-                match link {
-                    Ok(linked) => linked.iter().for_each(|linked| report.record_port_errors(linked)),
-                    Err(error) => report.add_pair_failure(subject, nodes, &error),
+                if let Err(error) = link {
+                    report.add_pair_failure(subject, nodes, &error);
                 }
             }
         }
@@ -177,8 +175,8 @@ pub(super) fn check_links(plan: &BenchPlan, report: &mut FabricReport) -> Result
     Ok(())
 }
 
-/// A transport, with what its nodes have opened or why it has failed.
-type CheckedLink = (BenchSubject, Result<Option<LinkedNodes>, Error>);
+/// A transport, and whether its link has worked.
+type CheckedLink = (BenchSubject, Result<(), Error>);
 
 fn check_pair(
     plan: &BenchPlan,
@@ -190,9 +188,9 @@ fn check_pair(
     for subject in subjects.iter().copied() {
         let mut group = idle_group.take().map_or_else(|| plan.start_nodes(&nodes), Ok)?;
         let mut pair = RunningPair { plan, nodes, subject, group: &mut group, linked: None };
-        let link = pair.ping(PingPongLoad { iterations: 1, warm_up: 0, ..PING_PONG }).map(|_| pair.linked);
+        let link = pair.ping(PingPongLoad { iterations: 1, warm_up: 0, ..PING_PONG }).map(drop);
         match link {
-            Ok(_) => idle_group = Some(group),
+            Ok(()) => idle_group = Some(group),
             Err(Error::Stopped) => return Err(Error::Stopped),
             Err(_) => {}
         }

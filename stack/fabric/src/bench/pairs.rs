@@ -74,11 +74,15 @@ pub(super) fn run_ping_pong(
 /// Returns how many messages of a ping-pong were sent again.
 ///
 /// An RDMA port counts the retransmissions of all programs. Only as many of them are ours as messages have waited for one.
+/// Where a counter is missing, each message counts that has waited so long.
 pub(super) fn own_retransmits(asker: &PingPongResult, answerer: &PingPongResult) -> u64 {
+    let ends = [asker.counters, answerer.counters];
     let of_ports = asker.counters.port_retransmits + answerer.counters.port_retransmits;
-    asker.counters.retransmits
+    let counted = asker.counters.retransmits
         + answerer.counters.retransmits
-        + of_ports.min(asker.latency.count_from(REPEATED_NS))
+        + of_ports.min(asker.latency.count_from(REPEATED_NS));
+    let is_unknown = ends.iter().any(|end| end.are_retransmits_unknown || end.are_port_retransmits_unknown);
+    if is_unknown { counted.max(asker.latency.count_later_by(REPEATED_NS)) } else { counted }
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
@@ -124,5 +128,16 @@ mod tests {
             own_retransmits(&asker, &answerer)
         };
         assert_eq!([count(50, &[1, 2]), count(50, &[1, 34, 34]), count(0, &[34])], [0, 2, 0]);
+    }
+
+    #[test]
+    fn without_a_counter_the_late_messages_count_unless_the_link_is_that_long() {
+        let count = |one_way_ms: &[u64]| {
+            let (mut asker, mut answerer) = (PingPongResult::default(), PingPongResult::default());
+            one_way_ms.iter().for_each(|milliseconds| asker.latency.record(milliseconds * 1_000_000));
+            answerer.counters.are_port_retransmits_unknown = true;
+            own_retransmits(&asker, &answerer)
+        };
+        assert_eq!([count(&[1, 2]), count(&[1, 34, 34]), count(&[40, 41, 74])], [0, 2, 1]);
     }
 }

@@ -390,7 +390,10 @@ impl FabricReport {
             let others_busy = cpu_time.zip(*before).and_then(|(now, before)| now.others_since(&before));
             *known = MachineEnvironment { others_busy, port_counters: Vec::new(), ..machine.clone() };
         }
-        self.record_port_errors(linked);
+        for (node, machine) in linked.nodes.iter().zip(&linked.environments) {
+            let host = self.hosts.get(*node).unwrap_or(&machine.host).clone();
+            self.record_port_errors(&host, &machine.port_counters);
+        }
         self.environments = (0..).map_while(|node| Some(self.machines.get(&node)?.0.clone())).collect();
         self.results_mut(subject).may_leave_interface |= linked.transport.may_leave_interface;
 
@@ -524,7 +527,9 @@ impl RunFigures {
         if !counters.iter().any(|counters| counters.is_rnr_unknown) {
             self.put("rnr", sum(|counters| counters.rnr));
         }
-        self.put("transport_retransmits", sum(|counters| counters.retransmits));
+        if !counters.iter().any(|counters| counters.are_retransmits_unknown) {
+            self.put("transport_retransmits", sum(|counters| counters.retransmits));
+        }
         if counters.iter().any(|counters| counters.port_retransmits > 0) {
             self.put("port_retransmits", sum(|counters| counters.port_retransmits));
         }

@@ -72,6 +72,7 @@ fn cautions(report: &FabricReport) -> Vec<String> {
     cautions.extend(unsettled_warning(report));
     cautions.extend(replay::notes(report));
     cautions.extend(ports::retransmission_notes(report));
+    cautions.extend(ports::blind_spots(report));
     cautions
 }
 

@@ -71,6 +71,15 @@ pub(super) enum HostEvidence {
     Unknown { points_to_processors: bool },
 }
 
+impl HostEvidence {
+    pub(super) fn controls(&self) -> &[HostControl] {
+        match self {
+            Self::Controls { hosts, .. } => hosts,
+            Self::Idle | Self::Unknown { .. } => &[],
+        }
+    }
+}
+
 /// What a host has achieved over loopback, in the unit of the costs.
 pub(super) struct HostControl {
     pub(super) host: String,
@@ -92,7 +101,7 @@ pub(super) struct Judgement {
     pub(super) is_final: bool,
     /// Whether further runs would show if its slow runs are a fault. It may pass meanwhile.
     pub(super) needs_runs: bool,
-    /// The indexes of its slow runs, if it is worse by a fault that comes and goes.
+    /// The indexes of its slow runs, if it does not pass and only some of its runs are slow.
     pub(super) slow_runs: Vec<usize>,
 }
 
@@ -110,7 +119,7 @@ impl Judgement {
 
     /// Combines the verdict on the best run with that on all runs. The graver one counts.
     pub(super) fn and(self, by_every_run: Self) -> Self {
-        if by_every_run.change == FabricChange::Worse {
+        if by_every_run.change == FabricChange::Worse || self.passes() && !by_every_run.passes() {
             return by_every_run;
         }
         let needs_runs = by_every_run.needs_runs && self.change != FabricChange::Worse;

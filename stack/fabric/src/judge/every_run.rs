@@ -30,6 +30,8 @@ const CHANCE_OF_REPEATS: f64 = 0.05;
 const GOOD_RUNS_UNDISTURBED: usize = 20;
 /// With this many runs, the peers show the noise of the moment without the help of a baseline.
 const PEER_RUNS_ENOUGH: usize = 40;
+/// Sound links that have at most this share of slow runs do not explain a link whose runs are all slow.
+const SOUND_SHARE_MAX: f64 = 0.2;
 /// The repeats that decide. They span two series, because a fault can pause for as long as one series takes.
 pub(super) const REPEATS_MIN: usize = 2 * RUNS_MIN;
 
@@ -54,12 +56,16 @@ impl SlowCount {
         Self { slow: are_slow.iter().filter(|is_slow| **is_slow).count(), runs: are_slow.len() }
     }
 
+    fn is_steady(self) -> bool {
+        10 * self.slow >= 9 * self.runs
+    }
+
     fn share(self) -> f64 {
         self.slow as f64 / self.runs.max(1) as f64
     }
 
     /// Returns the probability of at least this many slow runs, if the link were like the sound ones (Fisher's exact test).
-    fn chance_beside(self, sound: Self) -> f64 {
+    pub(super) fn chance_beside(self, sound: Self) -> f64 {
         let slow = self.slow + sound.slow;
         let all_ways = ln_choose(self.runs + sound.runs, self.runs);
         let ways = |own| ln_choose(slow, own) + ln_choose(self.runs + sound.runs - slow, self.runs - own);
@@ -83,14 +89,28 @@ pub(super) struct OtherRuns {
     pub(super) of_host: SlowCount,
     /// The number of links that are judged.
     pub(super) links: usize,
+    /// Whether the link was unsteady in the baseline already, so that only its own runs of then are counted.
+    pub(super) was_unsteady: bool,
 }
 
 /// The rule that says which runs of a figure are slow.
 #[derive(Clone, Copy)]
 pub(super) struct RunRule {
     pub(super) target: CostTarget,
-    /// Whether other programs have kept a host busy.
+    /// Whether other programs may have kept one of its hosts busy.
     pub(super) is_busy: bool,
+    pub(super) pace: RunPace,
+}
+
+/// What sets the pace of a figure.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum RunPace {
+    /// The processors have a large part in it.
+    Processors,
+    /// It is a stream that may wait for its link. The control can tell.
+    MaybeLink,
+    /// It is a stream that has filled its wire, or has left its nodes time to spare on real hardware.
+    Link,
 }
 
 impl RunRule {
@@ -122,7 +142,10 @@ impl RunRule {
     }
 
     /// Returns the probability that a sound link has at least this many slow runs.
-    fn chance(self, count: SlowCount, OtherRuns { before, peers, .. }: OtherRuns) -> f64 {
+    fn chance(self, count: SlowCount, OtherRuns { before, peers, was_unsteady, .. }: OtherRuns) -> f64 {
+        if was_unsteady {
+            return count.chance_beside(before);
+        }
         let runs = if self.is_busy && self.target.fastest.is_none() { 0 } else { GOOD_RUNS_UNDISTURBED };
         let pooled = count.chance_beside([before, peers, SlowCount { slow: 0, runs }].into_iter().sum());
         if peers.runs >= PEER_RUNS_ENOUGH { pooled.max(count.chance_beside(peers)) } else { pooled }
@@ -138,11 +161,61 @@ impl RunRule {
     ) -> Judgement {
         let counts = self.count(now);
         let depths = (0..DEPTHS.len()).filter(|depth| counts[*depth].slow > 0);
-        let judged =
-            depths.map(|depth| self.at_depth(depth).judge_depth(now, planned, others(depth), evidence));
+        let judged = depths.flat_map(|depth| {
+            let (rule, others) = (self.at_depth(depth), others(depth));
+            let judgement = rule.judge_depth(now, planned, others, evidence);
+            let hint =
+                judgement.passes().then(|| rule.judge_hint(now, planned, depth, others, evidence)).flatten();
+            [Some(judgement), hint, rule.judge_excused(now, planned, others, evidence)].into_iter().flatten()
+        });
         judged
             .min_by_key(|it| (it.change, !it.needs_runs))
             .unwrap_or_else(|| Judgement::plain(FabricChange::Same))
+    }
+
+    /// Doubts a link whose slow runs are too striking to pass, although the sound runs are too few to prove anything.
+    fn judge_hint(
+        self,
+        now: &FigureRuns,
+        planned: usize,
+        depth: usize,
+        others: OtherRuns,
+        evidence: &HostEvidence,
+    ) -> Option<Judgement> {
+        let are_slow = self.slow_runs(now, evidence.controls());
+        let (all, sound) =
+            (SlowCount::of(&are_slow), [others.before, others.peers].into_iter().sum::<SlowCount>());
+        let is_steady = all.is_steady() && sound.share() <= SOUND_SHARE_MAX;
+        let is_deep =
+            depth == DEPTHS.len() - 1 && all.slow >= 2 && 4 * all.slow >= all.runs && sound.slow == 0;
+        let is_telling = all.runs >= RUNS_MIN && (self.pace != RunPace::Processors || !self.is_busy);
+        (is_telling && (is_steady || is_deep) && !is_crowded(&are_slow, planned))
+            .then(|| undecided(now, &are_slow))
+    }
+
+    /// Doubts a link whose slow runs only the control excuses. A link can be faster than half of loopback, and its nodes
+    /// have had time to spare.
+    fn judge_excused(
+        self,
+        now: &FigureRuns,
+        planned: usize,
+        others: OtherRuns,
+        evidence: &HostEvidence,
+    ) -> Option<Judgement> {
+        let best = best_run(&now.costs);
+        let slow_hosts =
+            evidence.controls().iter().filter(|control| !self.target.clears(control, best, None));
+        let busy_hosts = Vec::from_iter(slow_hosts.map(|control| control.host.clone()));
+        if self.pace != RunPace::Link || busy_hosts.is_empty() {
+            return None;
+        }
+        let judgement =
+            self.judge_depth(now, planned, others, &HostEvidence::Unknown { points_to_processors: false });
+        Some(if self.is_busy && !judgement.passes() {
+            Judgement { busy_hosts, ..judgement }
+        } else {
+            judgement
+        })
     }
 
     fn judge_depth(
@@ -152,16 +225,10 @@ impl RunRule {
         others: OtherRuns,
         evidence: &HostEvidence,
     ) -> Judgement {
-        let controls = match evidence {
-            HostEvidence::Controls { hosts, .. } => &hosts[..],
-            HostEvidence::Idle | HostEvidence::Unknown { .. } => &[],
-        };
-        let are_slow = self.slow_runs(now, controls);
+        let are_slow = self.slow_runs(now, evidence.controls());
         let (first, repeats) = are_slow.split_at(planned.min(are_slow.len()));
         let [all, first, repeats] = [&are_slow[..], first, repeats].map(SlowCount::of);
-        // A pair that is slow in each of its rounds, and never alone, shares a link with other pairs.
-        let is_crowded = first.slow == first.runs && repeats.slow == 0 && repeats.runs >= RUNS_MIN;
-        if all.slow == 0 || first.runs < RUNS_MIN || is_crowded {
+        if all.slow == 0 || first.runs < RUNS_MIN || is_crowded(&are_slow, planned) {
             return Judgement::plain(FabricChange::Same);
         }
 
@@ -174,7 +241,7 @@ impl RunRule {
         let chance_of_host =
             if chance <= CHANCE_WITH_HOST { self.chance(others.of_host, others) } else { 1.0 };
         let has_come_again = repeats.slow >= 2 && chance_again <= CHANCE_OF_REPEATS;
-        let is_steady = 10 * all.slow >= 9 * all.runs;
+        let is_steady = all.is_steady();
 
         let is_proven = match evidence {
             HostEvidence::Unknown { .. } => false,
@@ -186,22 +253,42 @@ impl RunRule {
             return Judgement {
                 is_clear: true,
                 is_final: repeats.runs >= REPEATS_MIN,
-                slow_runs: if comes_and_goes(now, &are_slow) { indexes(&are_slow) } else { Vec::new() },
+                slow_runs: shown_runs(now, &are_slow),
                 ..Judgement::plain(FabricChange::Worse)
             };
         }
 
         let has_stayed_away = repeats.runs >= 2 * REPEATS_MIN && !has_come_again;
         let is_doubtful = chance.min(chance_of_host) * strictness <= CHANCE_OF_DOUBT && !has_stayed_away;
+        if is_doubtful {
+            return undecided(now, &are_slow);
+        }
         let needs_runs = match repeats.runs {
-            _ if is_doubtful => true,
             ..RUNS_MIN => chance < 0.6,
             RUNS_MIN..REPEATS_MIN => chance < 0.35,
             _ => chance < 0.15 && chance_again < 0.3,
         };
-        let change = if is_doubtful { FabricChange::Undecided } else { FabricChange::Same };
-        Judgement { needs_runs, ..Judgement::plain(change) }
+        Judgement { needs_runs, ..Judgement::plain(FabricChange::Same) }
     }
+}
+
+fn undecided(runs: &FigureRuns, are_slow: &[bool]) -> Judgement {
+    Judgement {
+        needs_runs: true,
+        slow_runs: shown_runs(runs, are_slow),
+        ..Judgement::plain(FabricChange::Undecided)
+    }
+}
+
+/// Returns whether a pair is slow in each of its rounds, and never alone. It then shares a link with other pairs.
+fn is_crowded(are_slow: &[bool], planned: usize) -> bool {
+    let (first, repeats) = are_slow.split_at(planned.min(are_slow.len()));
+    !first.contains(&false) && !repeats.contains(&true) && repeats.len() >= RUNS_MIN
+}
+
+/// Returns the slow runs, if the median of all runs would not show them.
+fn shown_runs(runs: &FigureRuns, are_slow: &[bool]) -> Vec<usize> {
+    if comes_and_goes(runs, are_slow) { indexes(are_slow) } else { Vec::new() }
 }
 
 fn indexes(are_slow: &[bool]) -> Vec<usize> {
@@ -226,7 +313,7 @@ mod tests {
         let target = CostTarget { kind, usual: 90.0, fastest: Some(80.0), tolerance: TOLERANCE };
         let slow_runs = |is_busy, is_short| {
             let runs = FigureRuns { costs: vec![90.0, 1400.0], fastest: vec![80.0, 1300.0], is_short };
-            RunRule { target, is_busy }.count(&runs)[0].slow
+            RunRule { target, is_busy, pace: RunPace::Processors }.count(&runs)[0].slow
         };
 
         assert_eq!([slow_runs(true, true), slow_runs(true, false), slow_runs(false, true)], [0, 1, 1]);

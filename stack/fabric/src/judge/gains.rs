@@ -73,13 +73,15 @@ impl RdmaGains {
         self.place.as_ref().map(|(index, _)| *index)
     }
 
-    /// Adds the latency with polling, which is how perftest measures. The bandwidth is added only if polling changes its
-    /// outcome. The processor time is not, because a node that polls uses all of it.
+    /// Adds the latency with polling, which is how perftest measures. Any other need is added only if polling changes its
+    /// outcome. The processor time never is, because a node that polls uses all of it.
     fn add_polling(&mut self, polled: Self) {
         for mut gain in polled.needs {
             let Some(index) = self.needs.iter().position(|it| it.need == gain.need) else { continue };
             let differs = ![self.needs[index].outcome, GainOutcome::Unknown].contains(&gain.outcome);
-            if gain.need == ClusterNeed::Latency || gain.need == ClusterNeed::BulkData && differs {
+            let is_processor_time =
+                matches!(gain.need, ClusterNeed::BulkProcessorTime | ClusterNeed::RecordedProcessorTime);
+            if gain.need == ClusterNeed::Latency || differs && !is_processor_time {
                 self.needs[index].name_waiting();
                 gain.name_waiting();
                 self.needs.insert(index, gain);
@@ -313,10 +315,10 @@ fn side<'a>(
 /// Returns the name of a need within a sentence. The needs of the link come with both figures.
 fn noun(gain: &NeedGain) -> String {
     let noun = gain.need.definition().noun;
-    if !gain.need.is_of_link() {
-        return noun.to_owned();
-    }
     let waiting = if gain.names_waiting { format!(" {}", gain.waiting_words()) } else { String::new() };
+    if !gain.need.is_of_link() {
+        return format!("{noun}{waiting}");
+    }
     format!(
         "{noun}{waiting} ({} against {} {})",
         format_number(gain.rdma.value),

@@ -4,7 +4,7 @@ use fencelab_base::statistics::median;
 use serde::Serialize;
 
 use super::change::{CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, Judgement, TOLERANCE};
-use super::every_run::OtherRuns;
+use super::every_run::{OtherRuns, RunPace};
 use super::evidence;
 use super::key_figures::{KeyFigure, KeyKind, losses};
 use super::loss::LossCount;
@@ -103,8 +103,12 @@ impl<'a> ComparedTransport<'a> {
         };
 
         let is_stream = matches!(case.load, LoadKind::Stream | LoadKind::WriteStream | LoadKind::ReadStream);
-        let rule =
-            measured.run_rule(target, is_stream && measured.may_wait_for_link(case.bytes, has_spare_time));
+        let pace = if is_stream {
+            measured.stream_pace(&what, case.bytes, has_spare_time)
+        } else {
+            RunPace::Processors
+        };
+        let rule = measured.run_rule(&what, target, pace);
         let others = |depth: usize| OtherRuns { before: rule.count(&before)[depth], ..OtherRuns::default() };
         Some(target.compare(&before, &now, &evidence).and(rule.judge(
             &now,
@@ -167,7 +171,7 @@ impl<'a> ComparedTransport<'a> {
             FabricChange::Better
         } else if usable(new.milliseconds) <= limit(old) {
             FabricChange::Same
-        } else if exceeds(new, old) && !self.measured().shares_processors() {
+        } else if exceeds(new, old) && !self.measured().shares_processors(&Repeatable::TimeoutSearch) {
             FabricChange::Worse
         } else {
             FabricChange::Undecided
@@ -228,14 +232,15 @@ impl KeyComparison {
             None if self.busy_hosts.is_empty() => String::new(),
             None => format!(" Loopback on {} was slow too.", list(&self.busy_hosts)),
         };
-        let when = describe_slow_runs(self.slow_runs.len(), self.runs.len());
+        let when = describe_slow_runs(self.slow_runs.len(), self.runs.len(), self.verdict);
         format!("{}: {} was {baseline}, and is now {now}{when}.{more}", self.transport, self.title)
     }
 }
 
 /// Returns the words that follow the value of a fault that comes and goes. A steady fault has no slow runs to name.
-fn describe_slow_runs(slow: usize, runs: usize) -> String {
-    if slow == 0 { String::new() } else { format!(" in {slow} of {runs} runs, so the fault comes and goes") }
+fn describe_slow_runs(slow: usize, runs: usize, verdict: FabricChange) -> String {
+    let conclusion = if verdict == FabricChange::Worse { ", so the fault comes and goes" } else { "" };
+    if slow == 0 { String::new() } else { format!(" in {slow} of {runs} runs{conclusion}") }
 }
 
 /// Returns whether the receivers had time to spare.

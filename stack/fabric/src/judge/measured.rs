@@ -7,8 +7,9 @@ use super::change::{
     CostKind, CostTarget, FabricChange, FigureRuns, HEADROOM, HostControl, HostEvidence, Judgement,
     TOLERANCE, best_run,
 };
-use super::every_run::{RATE_FLOOR, RunRule};
+use super::every_run::{RATE_FLOOR, RunPace, RunRule};
 use super::loss::{self, LossCount};
+use super::selection::are_idle;
 use crate::bench::{
     BULK_BYTES, FabricReport, HostPair, LoadKind, LoopbackControl, MeasuredCase, OpenMeasurement, PairProbe,
     Repeatable, TransportResults,
@@ -39,39 +40,49 @@ pub(super) struct Suspect {
 }
 
 impl<'a> MeasuredTransport<'a> {
-    /// Returns whether other work may have slowed it down. An emulated network runs on the processors too.
-    pub(super) fn shares_processors(self) -> bool {
-        self.report.emulated(self.row).is_some() || self.is_busy()
+    /// Returns whether other work may have slowed a measurement down. An emulated network runs on the processors too.
+    pub(super) fn shares_processors(self, what: &Repeatable) -> bool {
+        self.report.emulated(self.row).is_some() || self.is_busy(what)
     }
 
-    /// Returns whether other programs have kept a host busy.
-    pub(super) fn is_busy(self) -> bool {
-        busy_warning(self.report).is_some()
+    /// Returns whether other programs may have kept one of the hosts of a measurement busy.
+    fn is_busy(self, what: &Repeatable) -> bool {
+        !are_idle(self.report, &self.report.nodes_of(what))
     }
 
     /// Returns the rule for the single runs of a figure. A small loss counts only if the link sets the pace.
-    pub(super) fn run_rule(self, target: CostTarget, is_paced_by_link: bool) -> RunRule {
-        let tolerance = if is_paced_by_link { RATE_FLOOR } else { target.tolerance };
-        RunRule { target: CostTarget { tolerance, ..target }, is_busy: self.is_busy() }
+    pub(super) fn run_rule(self, what: &Repeatable, target: CostTarget, pace: RunPace) -> RunRule {
+        let tolerance = if pace == RunPace::Processors { target.tolerance } else { RATE_FLOOR };
+        RunRule { target: CostTarget { tolerance, ..target }, is_busy: self.is_busy(what), pace }
     }
 
     /// The same for a figure of a pair.
     pub(super) fn pair_rule(self, pair: &HostPair, probe: PairProbe, target: CostTarget) -> RunRule {
-        let PairProbe::Stream(sender) = probe else { return self.run_rule(target, false) };
+        let what = &Repeatable::Alone(pair.hosts.clone(), probe);
+        let PairProbe::Stream(sender) = probe else {
+            return self.run_rule(what, target, RunPace::Processors);
+        };
         let fills_wire = pair.wire_gigabits.is_some_and(|wire| target.usual.recip() >= WIRE_IS_FULL * wire);
-        self.run_rule(
-            target,
-            fills_wire || self.may_wait_for_link(BULK_BYTES, !is_receiver_overworked(pair, sender)),
-        )
+        let has_spare_time = !is_receiver_overworked(pair, sender);
+        let pace =
+            if fills_wire { RunPace::Link } else { self.stream_pace(what, BULK_BYTES, has_spare_time) };
+        self.run_rule(what, target, pace)
     }
 
-    /// Returns whether the link may set the pace of a stream, given whether its receiver had time to spare.
-    pub(super) fn may_wait_for_link(self, bytes: usize, has_spare_time: bool) -> bool {
+    /// Returns what sets the pace of a stream, given whether its receiver had time to spare.
+    pub(super) fn stream_pace(self, what: &Repeatable, bytes: usize, has_spare_time: bool) -> RunPace {
         // A node that polls never has time to spare. RDMA needs little of it, and otherwise the control can tell.
         let hides_spare_time = self.row.waiting == WaitMode::Polled
             && bytes >= BULK_BYTES
-            && (self.row.kind.is_verbs() || self.shares_processors());
-        has_spare_time || hides_spare_time
+            && (self.row.kind.is_verbs() || self.shares_processors(what));
+        let spares_processors = has_spare_time || hides_spare_time && self.row.kind.is_verbs();
+        if spares_processors && self.report.emulated(self.row).is_none() {
+            RunPace::Link
+        } else if has_spare_time || hides_spare_time {
+            RunPace::MaybeLink
+        } else {
+            RunPace::Processors
+        }
     }
 
     /// Returns the kind of its times in microseconds.
@@ -81,7 +92,7 @@ impl<'a> MeasuredTransport<'a> {
 
     pub(super) fn suspect(self, what: Repeatable, judgement: &Judgement) -> Option<Suspect> {
         let Judgement { is_clear, needs_runs, .. } = *judgement;
-        let needs_control = self.shares_processors() && !judgement.passes();
+        let needs_control = self.shares_processors(&what) && !judgement.passes();
         let measurement = OpenMeasurement { subject: self.row.subject(), what, needs_control };
         let is_open = needs_runs || !(judgement.passes() || judgement.is_final);
         is_open.then_some(Suspect { measurement, is_clear, needs_runs })
@@ -104,7 +115,7 @@ impl<'a> MeasuredTransport<'a> {
         points_to_processors: bool,
         read: impl Fn(&MeasuredCase) -> Option<[f64; 2]>,
     ) -> HostEvidence {
-        if !self.shares_processors() {
+        if !self.shares_processors(what) {
             return HostEvidence::Idle;
         }
         let nodes = self.report.nodes_of(what).len();
@@ -117,10 +128,12 @@ impl<'a> MeasuredTransport<'a> {
         match self.controls(what).and_then(|controls| controls.into_iter().map(host_control).collect()) {
             Some(hosts) => HostEvidence::Controls {
                 hosts,
-                is_busy: self.is_busy(),
+                is_busy: self.is_busy(what),
                 is_stand_in: self.row.kind.is_rdma(),
             },
-            None => HostEvidence::Unknown { points_to_processors: points_to_processors && self.is_busy() },
+            None => {
+                HostEvidence::Unknown { points_to_processors: points_to_processors && self.is_busy(what) }
+            }
         }
     }
 
@@ -174,11 +187,12 @@ impl<'a> MeasuredTransport<'a> {
 
         let minor = self.report.fabric.strip_prefix("1.").and_then(|minor| minor.parse::<u32>().ok());
         let is_affected = self.row.kind == TransportKind::Tcp && minor.is_some_and(|minor| minor < 14);
+        let is_disturbed = self.report.emulated(self.row).is_some() || busy_warning(self.report).is_some();
         match load {
             _ if self.row.kind == TransportKind::Rc && (minor.is_some() || self.report.fabric == "2.0") => {
                 1.0
             }
-            _ if !(is_affected && self.shares_processors()) => 0.0,
+            _ if !(is_affected && is_disturbed) => 0.0,
             LoadKind::PingPong if bytes <= SEGMENT_BYTES => 0.005,
             LoadKind::PingPong => 0.05,
             _ => 1.0,

@@ -2,8 +2,8 @@
 //!
 //! Each gain is reported as a factor with a 95 % confidence interval. Calculating the interval requires five runs. For bulk
 //! data, the interval is widened to allow for a timing error of 10 ms in each stream. RDMA counts as better or worse if the
-//! interval excludes 1 and the difference is at least 5 %. Otherwise, the two are "about the same" if the whole interval is
-//! below 1.25. If the interval reaches 1.25, the outcome is unknown. The outcome is also unknown if a transport on the
+//! interval excludes 1 and the difference is at least 5 %. Otherwise, the two are "about the same" if the whole interval lies
+//! between 0.8 and 1.25. If it does not, the outcome is unknown. The outcome is also unknown if a transport on the
 //! slower side has failed.
 
 use crate::bench::{FabricReport, TransportResults};
@@ -16,7 +16,7 @@ use super::{evidence, format_number, format_size};
 
 /// A difference below this factor does not matter, even if it is beyond the noise.
 pub(super) const WORTH_MENTIONING: f64 = 1.05;
-/// An interval that reaches this factor does not show that there is no gain.
+/// An interval that reaches this factor, for either side, does not show that the two are about the same.
 const CLEAR_GAIN: f64 = 1.25;
 
 /// The comparison for one need, between the best transport of each side.
@@ -252,7 +252,7 @@ fn interval(
 /// Judges the factor by which RDMA is better, with its interval from `low` to `high`.
 ///
 /// A gain or a loss needs an interval that excludes 1, and a factor that is worth mentioning. Otherwise the outcome is
-/// unknown if the interval still allows a clear gain.
+/// unknown if the interval still allows a clear gain or a clear loss.
 fn judge_factor(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
     let times = |factor: f64, low: f64, high: f64| {
         if high.is_finite() {
@@ -265,7 +265,7 @@ fn judge_factor(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
         (GainOutcome::Gains, format!("RDMA is better by {}", times(factor, low, high)))
     } else if high < 1.0 && factor <= 1.0 / WORTH_MENTIONING {
         (GainOutcome::Loses, format!("RDMA is worse by {}", times(1.0 / factor, 1.0 / high, 1.0 / low)))
-    } else if high >= CLEAR_GAIN {
+    } else if high >= CLEAR_GAIN || low <= 1.0 / CLEAR_GAIN {
         unknown(&format!(
             "the runs scatter too much to say whether RDMA gains; they show {}",
             times(factor, low, high)
@@ -282,6 +282,7 @@ mod tests {
     #[test]
     fn a_wide_interval_does_not_show_that_nothing_is_gained() {
         assert_eq!(judge_factor(4.0, 0.9, 12.0).0, GainOutcome::Unknown);
+        assert_eq!(judge_factor(0.26, 0.25, 1.03).0, GainOutcome::Unknown);
         assert_eq!(judge_factor(1.0, 0.9, 1.1).0, GainOutcome::Nothing);
     }
 }

@@ -7,6 +7,8 @@ use crate::bench::{HostPair, PairProbe};
 
 /// The factor by which undisturbed runs of equal links differ.
 const SCATTER: f64 = 1.03;
+/// A link differs from the others in the baseline if chance explains its slow runs with at most this probability.
+const CHANCE_OF_UNSTEADY: f64 = 0.01;
 
 /// The latency of a pair, or its bandwidth in one direction.
 pub(super) struct PairFigure<'a> {
@@ -49,11 +51,8 @@ impl<'a> PairFigures<'a> {
         let common = good_cost(figures.iter().flat_map(|(.., before)| before.costs.clone()).collect());
         let figure = |(pair, probe, before): (&'a HostPair, PairProbe, FigureRuns)| {
             let target = CostTarget::of_baseline(kind, &before)?;
-            // A median of five runs can be off. A good run of all links is better, if this link's runs agree with it.
-            let best = best_run(&before.costs);
-            let agrees = (best / SCATTER..=target.usual * TOLERANCE).contains(&common)
-                && before.costs.iter().any(|cost| cost * SCATTER >= common);
-            let usual = if kind == CostKind::Rate && agrees { common } else { target.usual };
+            let is_shared = kind == CostKind::Rate && fits_common(&before, target.usual, common);
+            let usual = if is_shared { common } else { target.usual };
             let rule = measured.pair_rule(pair, probe, CostTarget { usual, ..target });
             Some(PairFigure { pair, probe, before, now: pair_runs(pair, probe), target, rule })
         };
@@ -114,8 +113,28 @@ impl<'a> PairFigures<'a> {
         let [of_host, peers] =
             splits.into_iter().min_by(|a, b| noise(a).total_cmp(&noise(b))).unwrap_or_default();
 
-        let before = self.before[depth];
+        let (before, own) = (self.before[depth], figure.rule.count(&figure.before)[depth]);
+        let of_others = SlowCount { slow: before.slow - own.slow, runs: before.runs - own.runs };
+        if own.chance_beside(of_others) <= CHANCE_OF_UNSTEADY {
+            return OtherRuns {
+                before: own,
+                links: self.all.len(),
+                was_unsteady: true,
+                ..OtherRuns::default()
+            };
+        }
         let peers = if figure.rule.is_busy || before.runs == 0 { peers } else { SlowCount::default() };
-        OtherRuns { before, peers, of_host, links: self.all.len() }
+        OtherRuns { before, peers, of_host, links: self.all.len(), was_unsteady: false }
     }
+}
+
+/// Returns whether a good run of all links is a better reference for a link than its own median, which can be off.
+fn fits_common(before: &FigureRuns, usual: f64, common: f64) -> bool {
+    let is_usual = |cost: &f64| (usual / SCATTER..=usual * SCATTER).contains(cost);
+    // Most runs agree, so the link has a speed of its own, whatever one lucky or unlucky run shows.
+    if 2 * before.costs.iter().filter(|cost| is_usual(cost)).count() > before.costs.len() {
+        return is_usual(&common);
+    }
+    (best_run(&before.costs) / SCATTER..=usual * TOLERANCE).contains(&common)
+        && before.costs.iter().any(|cost| cost * SCATTER >= common)
 }

@@ -31,6 +31,25 @@ fn describe(port: &PortErrors) -> String {
     )
 }
 
+/// Names the ports whose errors may have gone uncounted.
+pub(super) fn blind_spots(report: &FabricReport) -> Vec<String> {
+    let mut sentences = Vec::from_iter(report.port_errors.iter().filter_map(describe_blind_spot));
+    if sentences.len() > NAMED_MAX {
+        let more = sentences.split_off(NAMED_MAX).len();
+        sentences.push(format!("Errors may have gone uncounted on {more} more of the ports."));
+    }
+    sentences
+}
+
+fn describe_blind_spot(port: &PortErrors) -> Option<String> {
+    let why = match &port.saturated()[..] {
+        [] if port.is_unread() => String::from("its counters could not always be read"),
+        [] => return None,
+        full => format!("{} cannot count any higher. Reset the counters with `perfquery -R`", list(full)),
+    };
+    Some(format!("Errors at {} on {} may have gone uncounted: {why}.", port.port, port.host))
+}
+
 /// Names the transports whose ports have sent packets again.
 pub(super) fn retransmission_notes(report: &FabricReport) -> impl Iterator<Item = String> {
     report.transports.iter().filter_map(|row| {

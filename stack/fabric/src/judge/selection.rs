@@ -2,6 +2,8 @@
 
 use super::key_figures::KeyFigure;
 use crate::bench::{FabricReport, MeasuredCase, TransportResults};
+use crate::measure::MachineEnvironment;
+use crate::transport::NodeId;
 
 /// The share of busy processors below which other work does not disturb a benchmark.
 const QUIET: f64 = 0.1;
@@ -49,14 +51,21 @@ pub fn shared_cases<'a>(
     transports.iter().filter_map(|&tested| Some((tested, same_case(tested, model)?))).collect()
 }
 
+fn is_quiet(machine: &MachineEnvironment) -> bool {
+    let processors = f64::from(u32::try_from(machine.processors).unwrap_or(u32::MAX));
+    machine.others_busy.is_some_and(|load| load <= QUIET * processors)
+}
+
+/// Returns whether the machines of some nodes are known to have been idle.
+pub(super) fn are_idle(report: &FabricReport, nodes: &[NodeId]) -> bool {
+    nodes.iter().all(|node| report.environments.get(*node).is_some_and(is_quiet))
+}
+
 /// Returns a warning if other programs kept a machine busy.
 pub(super) fn busy_warning(report: &FabricReport) -> Option<String> {
     let loads = report.environments.iter().filter_map(|machine| Some((machine, machine.others_busy?)));
-    let (machine, load) = loads
-        .filter(|(machine, load)| {
-            *load > QUIET * f64::from(u32::try_from(machine.processors).unwrap_or(u32::MAX))
-        })
-        .max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    let (machine, load) =
+        loads.filter(|(machine, _)| !is_quiet(machine)).max_by(|(_, a), (_, b)| a.total_cmp(b))?;
     Some(format!(
         "The machine was busy: other programs used {load:.1} of the {} processors of \
          {}. An idle machine gives better and steadier figures.",

@@ -42,6 +42,11 @@ impl LatencyHistogram {
         self.0.count_between(nanoseconds, LATENCY_MAX_NS)
     }
 
+    /// Returns how many values exceed the lowest one by at least some nanoseconds.
+    pub(crate) fn count_later_by(&self, nanoseconds: u64) -> u64 {
+        self.count_from(self.0.min().saturating_add(nanoseconds).min(LATENCY_MAX_NS))
+    }
+
     /// Returns the quantiles, or `None` if the histogram is empty.
     #[must_use]
     pub fn quantiles(&self) -> Option<LatencyQuantiles> {

@@ -32,19 +32,34 @@ const LAYERS_MAX: usize = 4;
 pub struct PortCounters {
     /// Its name for people, such as `port 1 of mlx5_0` or `eth0`.
     pub port: String,
-    /// The counters that it has, by the kernel's names.
+    /// The counters that could be read, by the kernel's names.
     pub counts: BTreeMap<String, u64>,
 }
 
 impl PortCounters {
     /// Reads the port that RDMA uses, or else all ports below an interface. The root of this machine is `/`.
     pub(crate) fn read_used(root: &Path, rdma: Option<(&str, u32)>, interface: Option<&str>) -> Vec<Self> {
-        let mut ports = Vec::from_iter(rdma.map(|(device, port)| Self::of_rdma_port(root, device, port)));
+        let mut ports =
+            Vec::from_iter(rdma.and_then(|(device, port)| Self::of_rdma_port(root, device, port)));
         if let Some(interface) = interface.filter(|_| rdma.is_none()) {
             Self::add_below(root, interface, LAYERS_MAX, &mut ports);
         }
-        ports.retain(|port| !port.counts.is_empty());
         ports
+    }
+
+    /// Reads some ports of this machine again. One that has vanished has no counters.
+    pub(crate) fn read_named(names: Vec<String>) -> Vec<Self> {
+        let root = Path::new("/");
+        let read = |port: String| {
+            let read = match port.strip_prefix("port ").and_then(|rest| rest.split_once(" of ")) {
+                Some((number, device)) => {
+                    number.parse().ok().and_then(|it| Self::of_rdma_port(root, device, it))
+                }
+                None => Self::of_interface(root, &port),
+            };
+            read.unwrap_or(Self { port, counts: BTreeMap::new() })
+        };
+        names.into_iter().map(read).collect()
     }
 
     /// Each member of a bond has a cable of its own.
@@ -53,24 +68,30 @@ impl PortCounters {
         let entries = entry_names(&folder);
         let lower = Vec::from_iter(entries.iter().filter_map(|name| name.strip_prefix("lower_")));
         if lower.is_empty() || layers == 0 {
-            ports.push(Self::read(interface.to_owned(), &folder, &OF_INTERFACE));
+            ports.extend(Self::of_interface(root, interface));
             let attachment = RdmaAttachment::of_interface(root, interface);
-            ports.extend(attachment.map(|it| Self::of_rdma_port(root, &it.device, it.port)));
+            ports.extend(attachment.and_then(|it| Self::of_rdma_port(root, &it.device, it.port)));
         } else {
             lower.into_iter().for_each(|name| Self::add_below(root, name, layers - 1, ports));
         }
     }
 
-    fn of_rdma_port(root: &Path, device: &str, port: u32) -> Self {
+    fn of_interface(root: &Path, name: &str) -> Option<Self> {
+        Self::read(name.to_owned(), &root.join("sys/class/net").join(name), &OF_INTERFACE)
+    }
+
+    fn of_rdma_port(root: &Path, device: &str, port: u32) -> Option<Self> {
         let folder = root.join(format!("sys/class/infiniband/{device}/ports/{port}"));
         Self::read(format!("port {port} of {device}"), &folder, &OF_RDMA_PORT)
     }
 
-    fn read(port: String, folder: &Path, files: &[&str]) -> Self {
+    /// Returns `None` if the port has no such counters, as a software device.
+    fn read(port: String, folder: &Path, files: &[&str]) -> Option<Self> {
         let count = |file: &&str| {
             Some((file.rsplit('/').next()?.to_owned(), read_value(&folder.join(file))?.parse().ok()?))
         };
-        Self { port, counts: files.iter().filter_map(count).collect() }
+        let has_counters = files.iter().any(|file| folder.join(file).exists());
+        has_counters.then(|| Self { port, counts: files.iter().filter_map(count).collect() })
     }
 }
 
@@ -79,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_member_of_a_bond_is_a_port_and_an_unreadable_counter_is_left_out() {
+    fn each_member_of_a_bond_is_a_port_even_if_its_counters_are_unreadable() {
         let root = tempfile::tempdir().unwrap();
         for (file, value) in [
             ("bond0/lower_eth0", ""),
@@ -95,10 +116,13 @@ mod tests {
 
         assert_eq!(
             PortCounters::read_used(root.path(), None, Some("bond0")),
-            [PortCounters {
-                port: String::from("eth1"),
-                counts: [(String::from("rx_crc_errors"), 7)].into()
-            }]
+            [
+                PortCounters { port: String::from("eth0"), counts: BTreeMap::new() },
+                PortCounters {
+                    port: String::from("eth1"),
+                    counts: [(String::from("rx_crc_errors"), 7)].into()
+                }
+            ]
         );
     }
 }

@@ -211,10 +211,11 @@ impl Transport for TcpTransport {
     fn counters(&self) -> TransportCounters {
         let links = self.links.iter().enumerate();
         let counts =
-            Vec::from_iter(links.filter_map(|(node, link)| Some((node, link.as_ref()?.retransmits()))));
+            Vec::from_iter(links.filter_map(|(node, link)| Some((node, link.as_ref()?.retransmits()?))));
         TransportCounters {
             refused: self.refused,
             retransmits: counts.iter().map(|(_, count)| count).sum(),
+            are_retransmits_unknown: counts.len() < self.links.iter().flatten().count(),
             worst_receiver: counts.into_iter().max_by_key(|(_, count)| *count),
             reconnects: self.reconnects,
             ..TransportCounters::default()

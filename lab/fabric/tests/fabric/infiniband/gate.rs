@@ -3,6 +3,7 @@
 //! The links are so slow that they set the pace, and not the processors. A campaign also keeps the processors busy.
 
 use std::fs;
+use std::panic::catch_unwind;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -23,6 +24,10 @@ const MANY_HOSTS: usize = 16;
 const SHORT_NS: u32 = 1_000_000;
 /// A lossy port loses one of this many packets.
 const LOSES_ONE_IN: u32 = 25;
+/// The verdict of a comparison that could not be measured. It is a miss, and the other comparisons go on.
+const FAILED: &str = "failed";
+/// The verdict of a comparison whose exit code contradicts its report.
+const WRONG_CODE: &str = "wrong exit code";
 
 #[derive(Clone, Copy, Debug)]
 struct DrawnSite {
@@ -202,7 +207,8 @@ impl DrawnSite {
         let (report, code) = self.measure(&hosts, "--baseline before.json");
 
         let verdict = report["comparison"]["verdict"].as_str().unwrap().to_owned();
-        assert_eq!(code == Some(0), ["same", "better"].contains(&&verdict[..]), "{:#}", report["answer"]);
+        let has_right_code = (code == Some(0)) == ["same", "better"].contains(&&verdict[..]);
+        let verdict = if has_right_code { verdict } else { WRONG_CODE.to_owned() };
         let is_found = code == Some(1)
             && regression.is_some_and(|it| is_named(&report, HOSTS[it.host % self.hosts], &damaged));
         println!("{verdict}, named: {is_found}: {regression:?} on {self:?}");
@@ -318,15 +324,21 @@ struct SiteTrials {
 impl SiteTrials {
     /// Returns for each comparison whether it had a regression, and its result. The last unchanged one has a lossy neighbour.
     fn run(&self) -> Vec<(bool, (String, bool))> {
-        let baseline = self.site.baseline();
+        let baseline = catch_unwind(|| self.site.baseline()).ok();
+        println!("baseline measured: {}: {:?}", baseline.is_some(), self.site);
         let last_unchanged = self.regressions.iter().rposition(Option::is_none);
         let compare = |(index, regression): &(usize, Option<Regression>)| {
             let site = DrawnSite { has_lossy_neighbour: Some(*index) == last_unchanged, ..self.site };
-            (regression.is_some(), site.compare(&baseline, *regression))
+            let result = baseline.as_ref().and_then(|it| catch_unwind(|| site.compare(it, *regression)).ok());
+            if result.is_none() {
+                println!("{FAILED}: {regression:?} on {site:?}");
+            }
+            (regression.is_some(), result.unwrap_or_else(|| (FAILED.to_owned(), false)))
         };
         let jobs = Vec::from_iter(self.regressions.iter().copied().enumerate());
-        // A campaign has enough sites to fill the machine.
-        if is_campaign() { jobs.iter().map(compare).collect() } else { in_parallel(&jobs, compare) }
+        // A campaign has enough sites to fill the machine, but the large one would hold it up.
+        let takes_turns = is_campaign() && self.site.hosts < MANY_HOSTS;
+        if takes_turns { jobs.iter().map(compare).collect() } else { in_parallel(&jobs, compare) }
     }
 }
 
@@ -392,7 +404,7 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
         results.iter().filter(|(verdict, _)| verdict == wanted).count()
     };
     let found = worse.iter().filter(|(_, is_found)| *is_found).count();
-    for verdict in ["worse", "undecided", "same", "better"] {
+    for verdict in ["worse", "undecided", "same", "better", FAILED, WRONG_CODE] {
         println!(
             "{verdict}: {} with a regression, {} without",
             count(worse, verdict),
@@ -401,6 +413,9 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
     }
     println!("{found} of {worse_count} regressions were named");
     assert_eq!([count(worse, "same"), count(worse, "better"), count(unchanged, "worse")], [0; 3]);
+    let count_all = |verdict| count(worse, verdict) + count(unchanged, verdict);
+    assert_eq!(count_all(WRONG_CODE), 0);
+    assert!(is_campaign() || count_all(FAILED) == 0, "a site could not be measured");
     // Four draws are too few for a share of nine in ten.
     assert!(found * 10 >= worse_count * if is_campaign() { 9 } else { 5 });
     let passed = count(unchanged, "same") + count(unchanged, "better");

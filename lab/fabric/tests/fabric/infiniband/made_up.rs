@@ -13,12 +13,12 @@ pub(super) const HOSTS: [&str; 16] =
 /// The subnet of the interface that [`MadeUpHosts::add_ipoib`] makes first.
 pub(super) const FIRST_IPOIB: &str = "10.77.1.0/24";
 
-/// It takes the place of ssh. With the file `late`, each order to the second host is some milliseconds late.
+/// It takes the place of ssh. If there is a file `hook`, its commands run before each order to the second host.
 const HOP: &str = r#"while [ "$1" != -- ]; do shift; done
 export STAND_IN_FABRIC=$PWD STAND_IN_ADAPTERS=/sys/class/infiniband LD_LIBRARY_PATH=$PWD
 enter() { exec nsenter --net="/run/netns/$2" unshare --mount sh -c 'mount --bind "$0" /sys/class && exec sh -c "$1"' "$2" "$3"; }
-if [ "$2" = b ] && [ -e late ]; then
-    enter "$@" < <(while IFS= read -r order; do sleep 0.003; printf '%s\n' "$order"; done)
+if [ "$2" = b ] && [ -e hook ]; then
+    enter "$@" < <(while IFS= read -r order; do . ./hook; printf '%s\n' "$order"; done)
 fi
 enter "$@"
 "#;
@@ -113,7 +113,13 @@ impl MadeUpHosts {
     }
 
     pub(super) fn delay_orders(&self) {
-        fs::write(self.path("late"), "").unwrap();
+        fs::write(self.path("hook"), "sleep 0.003").unwrap();
+    }
+
+    /// Runs some commands whenever the second host gets an order of this name.
+    pub(super) fn run_before_order(&self, name: &str, commands: &str) {
+        fs::write(self.path("hook"), format!(r#"case $order in *'{{"{name}":'*) {commands};; esac"#))
+            .unwrap();
     }
 
     /// Limits what each host sends over an interface.

@@ -124,6 +124,10 @@ fn the_headline_has_both_ways_of_waiting_and_the_processor_time() {
 
     report.transports[3].cases[4] = case(LoadKind::Stream, 65_536, None, "gigabits_per_s", 40.0);
     assert!(headline(&report).contains("bandwidth with polling (95.0 against 40.0 Gbit/s)"));
+
+    report.transports[2].cases[0] = report.transports[1].cases[0].clone();
+    let summary = RdmaGains::main(&report).unwrap().summary_for_cluster().unwrap();
+    assert!(summary.starts_with("RDMA is better in free locks with polling;"), "{summary}");
 }
 
 #[test]

@@ -206,7 +206,7 @@ impl TcpConnector {
 /// Stores the link of a node, and returns whether there is such a node.
 fn store_link(links: &mut [Option<FramedConnection>], node: NodeId, mut link: FramedConnection) -> bool {
     let Some(slot) = links.get_mut(node) else { return false };
-    link.earlier_retransmits = slot.as_ref().map_or(0, FramedConnection::retransmits);
+    link.earlier_retransmits = slot.as_ref().map_or(Some(0), FramedConnection::retransmits);
     *slot = Some(link);
     true
 }

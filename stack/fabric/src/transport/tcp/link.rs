@@ -46,7 +46,7 @@ pub(super) struct FramedConnection {
     pub(super) outbox: Vec<u8>,
     pub(super) is_open: bool,
     /// The retransmissions of the lost connections that this one replaces.
-    pub(super) earlier_retransmits: u64,
+    pub(super) earlier_retransmits: Option<u64>,
 }
 
 impl FramedConnection {
@@ -68,13 +68,13 @@ impl FramedConnection {
             scratch,
             outbox,
             is_open: true,
-            earlier_retransmits: 0,
+            earlier_retransmits: Some(0),
         })
     }
 
-    /// Returns how many segments had to be sent again to this node.
-    pub(super) fn retransmits(&self) -> u64 {
-        self.earlier_retransmits + super::retransmits::needed(&self.stream)
+    /// Returns how many segments had to be sent again to this node, if that is known.
+    pub(super) fn retransmits(&self) -> Option<u64> {
+        Some(self.earlier_retransmits? + super::retransmits::needed(&self.stream)?)
     }
 
     /// Returns the next complete message among the bytes that were read.

@@ -7,11 +7,11 @@ use std::os::fd::AsRawFd;
 
 use nix::libc;
 
-/// Returns the segments that had to be sent again.
+/// Returns the segments that had to be sent again, or `None` if the kernel does not tell.
 ///
 /// TCP also repeats a segment whenever a busy receiver is late, although nothing was lost. The receiver reports such a
 /// duplicate (RFC 2883), so it does not count.
-pub(super) fn needed(stream: &TcpStream) -> u64 {
+pub(super) fn needed(stream: &TcpStream) -> Option<u64> {
     // SAFETY: the structure has only integers, for which zero is valid. An older kernel leaves the later ones at zero.
     let mut info: libc::tcp_info = unsafe { std::mem::zeroed() };
     let mut length = libc::socklen_t::try_from(size_of_val(&info)).unwrap_or_default();
@@ -25,5 +25,5 @@ pub(super) fn needed(stream: &TcpStream) -> u64 {
             &raw mut length,
         )
     };
-    if result == 0 { info.tcpi_total_retrans.saturating_sub(info.tcpi_dsack_dups).into() } else { 0 }
+    (result == 0).then(|| info.tcpi_total_retrans.saturating_sub(info.tcpi_dsack_dups).into())
 }

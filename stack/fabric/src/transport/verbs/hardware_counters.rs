@@ -18,7 +18,8 @@ const NO_BUFFER: [&str; 1] = ["out_of_buffer"];
 pub(super) struct CounterValues {
     /// `None` if the driver has none of these counters.
     pub(super) not_ready: Option<u64>,
-    pub(super) retransmits: u64,
+    /// The same holds for these.
+    pub(super) retransmits: Option<u64>,
     pub(super) no_buffer: u64,
 }
 
@@ -28,7 +29,8 @@ impl From<CounterValues> for TransportCounters {
             dropped: no_buffer,
             rnr: not_ready.unwrap_or(0),
             is_rnr_unknown: not_ready.is_none(),
-            port_retransmits: retransmits,
+            port_retransmits: retransmits.unwrap_or(0),
+            are_port_retransmits_unknown: retransmits.is_none(),
             ..Self::default()
         }
     }
@@ -57,7 +59,10 @@ impl HardwareCounters {
         let now = self.read();
         CounterValues {
             not_ready: now.not_ready.map(|count| count.saturating_sub(self.initial.not_ready.unwrap_or(0))),
-            retransmits: now.retransmits.saturating_sub(self.initial.retransmits),
+            retransmits: now
+                .retransmits
+                .zip(self.initial.retransmits)
+                .map(|(now, before)| now.saturating_sub(before)),
             no_buffer: now.no_buffer.saturating_sub(self.initial.no_buffer),
         }
     }
@@ -65,7 +70,7 @@ impl HardwareCounters {
     fn read(&self) -> CounterValues {
         CounterValues {
             not_ready: self.sum(&NOT_READY),
-            retransmits: self.sum(&RETRANSMITS).unwrap_or(0),
+            retransmits: self.sum(&RETRANSMITS),
             no_buffer: self.sum(&NO_BUFFER).unwrap_or(0),
         }
     }
@@ -86,12 +91,19 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let write = |name: &str, value: &str| std::fs::write(folder.path().join(name), value).unwrap();
         write("rcvd_rnr_err", "5\n");
+        write("completer_retry_err", "0\n");
         write("out_of_buffer", "no number\n");
         let counters = HardwareCounters::in_folder(folder.path().to_owned());
-        assert_eq!(counters.since(), CounterValues { not_ready: Some(0), ..CounterValues::default() });
+        assert_eq!(
+            counters.since(),
+            CounterValues { not_ready: Some(0), retransmits: Some(0), no_buffer: 0 }
+        );
         write("rcvd_rnr_err", "7\n");
         write("completer_retry_err", "1\n");
-        assert_eq!(counters.since(), CounterValues { not_ready: Some(2), retransmits: 1, no_buffer: 0 });
+        assert_eq!(
+            counters.since(),
+            CounterValues { not_ready: Some(2), retransmits: Some(1), no_buffer: 0 }
+        );
     }
 
     #[test]
@@ -99,6 +111,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let counters = HardwareCounters::in_folder(folder.path().to_owned());
         assert!(TransportCounters::from(counters.since()).is_rnr_unknown);
+        assert!(TransportCounters::from(counters.since()).are_port_retransmits_unknown);
 
         std::fs::write(folder.path().join("sq_num_rnr"), "3\n").unwrap();
         assert_eq!(counters.since().not_ready, Some(3));

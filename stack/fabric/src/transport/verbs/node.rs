@@ -531,10 +531,12 @@ impl Transport for VerbsTransport {
     }
 
     fn counters(&self) -> TransportCounters {
+        let of_port = TransportCounters::from(self.resources.counters.since());
         TransportCounters {
+            are_port_retransmits_unknown: of_port.are_port_retransmits_unknown && self.guarantees().reliable,
             refused: self.refused,
             reconnects: self.reconnects,
-            ..self.resources.counters.since().into()
+            ..of_port
         }
     }
 }

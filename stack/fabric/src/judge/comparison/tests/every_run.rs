@@ -28,7 +28,8 @@ fn matrix(hosts: u8, is_busy: bool, link: MadeUpLink<'_>) -> FabricReport {
     let mut report = report();
     report.hosts = (b'a'..).take(hosts.into()).map(|letter| char::from(letter).to_string()).collect();
     report.settings.nodes = hosts.into();
-    report.environments.iter_mut().for_each(|host| host.others_busy = is_busy.then_some(99.0));
+    report.environments[0].others_busy = Some(if is_busy { 99.0 } else { 0.0 });
+    report.environments = vec![report.environments[0].clone(); hosts.into()];
     report.transports[0].cases.clear();
     let model = std::mem::take(&mut report.transports[0].pairs).remove(0);
     for (index, one) in report.hosts.iter().enumerate() {
@@ -122,7 +123,69 @@ fn the_best_run_counts_where_busy_processors_set_the_pace() {
 
     repeat(Some(&before), &mut now, &mut link);
 
+    // The receivers have had time to spare, so the control alone excuses nothing.
+    assert!(is_undecided(&before, &now), "{}", answer(&before, &now));
+
+    for pair in &mut now.transports[0].pairs {
+        pair.wire_gigabits = None;
+        pair.runs.iter_mut().for_each(|run| run.receiver_load = [0.9; 2]);
+    }
     assert!(answer(&before, &now).starts_with("THE SAME"), "{}", answer(&before, &now));
+}
+
+/// Returns a matrix in which a sends to b with these shares in turn, and all other links have the same share.
+fn with_link(hosts: u8, is_busy: bool, shares: &[f64], others: f64) -> FabricReport {
+    let mut shares = shares.iter().cycle();
+    matrix(hosts, is_busy, &mut |from, to| {
+        if (from, to) == ("a", "b") { *shares.next().unwrap() } else { others }
+    })
+}
+
+fn verdict(before: &FabricReport, now: &FabricReport) -> FabricChange {
+    BaselineComparison::new(before, now, false).verdict
+}
+
+#[test]
+fn only_the_hosts_of_a_link_excuse_it_and_an_unknown_load_is_not_idle() {
+    let verdict_with = |host: usize, load| {
+        let mut now = with_link(4, false, &[0.25, 0.25, 1.0, 0.25, 0.25], 1.0);
+        now.transports[0].pairs[0].alone.gigabits_per_s[0] = vec![2.0; 10];
+        now.transports[0].controls.clear();
+        repeats::add_controls(&mut now, &[5.0; 4]);
+        now.environments[host].others_busy = load;
+        verdict(&with_link(4, false, &[1.0], 1.0), &now)
+    };
+    assert_eq!(
+        [verdict_with(3, Some(99.0)), verdict_with(1, Some(99.0)), verdict_with(1, None)],
+        [FabricChange::Worse, FabricChange::Undecided, FabricChange::Undecided]
+    );
+}
+
+#[test]
+fn striking_runs_do_not_pass_for_lack_of_evidence() {
+    let before = with_link(2, true, &[1.0], 1.0);
+    assert!(is_undecided(&before, &with_link(2, true, &[0.85], 1.0)));
+    assert!(!is_undecided(&before, &with_link(2, true, &[0.25, 1.0, 1.0, 1.0, 1.0], 1.0)));
+
+    let mut now = with_link(2, true, &[0.25, 1.0, 1.0], 1.0);
+    now.transports[0].pairs[0].alone.gigabits_per_s[0] = [2.0, 8.0, 8.0].repeat(10);
+    let text = answer(&before, &now);
+    assert!(text.starts_with("UNDECIDED") && text.contains("is now 250 MB/s in 12 of 35 runs."), "{text}");
+}
+
+#[test]
+fn a_link_that_was_unlike_the_others_is_compared_with_its_own_past() {
+    let mut unsteady = with_link(8, false, &[1.0, 0.5], 1.0);
+    unsteady.transports[0].pairs[0].alone.gigabits_per_s[0] = [4.0, 8.0].repeat(5);
+    assert_eq!(verdict(&unsteady, &unsteady), FabricChange::Same);
+
+    let lucky = with_link(4, false, &[0.9, 0.9, 1.0, 0.9, 0.9], 1.0);
+    assert_eq!(verdict(&lucky, &with_link(4, false, &[0.9], 1.0)), FabricChange::Same);
+
+    let unlucky = with_link(4, false, &[1.0, 1.0, 0.82, 1.0, 1.0], 0.82);
+    let mut now = with_link(4, false, &[0.82], 0.82);
+    now.transports[0].pairs[0].alone.gigabits_per_s[0] = vec![8.0 * 0.82; 10];
+    assert_eq!(verdict(&unlucky, &now), FabricChange::Worse);
 }
 
 #[test]
@@ -173,6 +236,25 @@ fn noise_neither_fails_a_large_cluster_nor_hides_a_fault() {
             let [worse, passed] = draw(3, disturbed, fault);
             assert!(worse >= 18 && passed == 0, "{disturbed}: {worse} are worse, and {passed} pass");
         }
+    }
+}
+
+#[test]
+fn deep_dips_on_all_links_pass_although_loopback_is_slow() {
+    for share_of_dips in [0.03, 0.15] {
+        let mut dice = Dice(2);
+        let mut link =
+            |_: &str, _: &str| dice.sound_run(0.2) * if dice.roll() < share_of_dips { 0.3 } else { 1.0 };
+        let mut passed = 0;
+        for loopback in [10.0, 100.0].repeat(10) {
+            let (before, mut now) = (matrix(3, true, &mut link), matrix(3, true, &mut link));
+            now.transports[0].controls.clear();
+            repeats::add_controls(&mut now, &[loopback; 3]);
+            repeat(Some(&before), &mut now, &mut link);
+            passed +=
+                usize::from(matches!(verdict(&before, &now), FabricChange::Same | FabricChange::Better));
+        }
+        assert!(passed >= 19, "{share_of_dips}: {passed} pass");
     }
 }
 
