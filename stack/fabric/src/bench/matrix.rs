@@ -322,7 +322,14 @@ impl RunningPair<'_> {
     /// Links the transport, and returns the longest message up to this size that it carries in one piece.
     fn link(&mut self, bytes: usize, shape: LinkShape) -> Result<usize, Error> {
         let transport = self.plan.link_nodes(self.group, &self.nodes, self.subject, bytes, shape)?;
-        self.linked = Some(LinkedNodes::new(self.group, self.nodes.into(), transport));
+        let mut linked = LinkedNodes::new(self.group, self.nodes.into(), transport);
+        // Only the last link of a run is recorded, but the errors of its ports count from the first one on.
+        if let Some(earlier) = self.linked.take() {
+            for (machine, first) in linked.environments.iter_mut().zip(earlier.environments) {
+                machine.port_counters = first.port_counters;
+            }
+        }
+        self.linked = Some(linked);
 
         let piece = transport.limits.piece.filter(|_| self.subject.kind.is_emulated());
         let longest = piece.map_or(transport.limits.message, |mtu| mtu.saturating_sub(HEADER_BYTES));
