@@ -1,7 +1,7 @@
 //! A library for `LD_PRELOAD` that does the work of a network namespace and of mounts where those are missing. It leads
 //! the address of a device to the socket that stands for the device, and starts a wrapper in place of a program. It
 //! also [repeats](restart) the calls that a signal has interrupted only because of the filter, and spares the filter
-//! the [reads of ordinary files](reads).
+//! the [reads of ordinary files](reads). And it reports the ports of [failed lookups](lookups).
 //!
 //! The library protects nothing. The sandbox's filter stops a program that ignores it.
 //!
@@ -31,6 +31,8 @@ unsafe extern "C" {
 
 #[macro_use]
 mod original;
+#[path = "redirect/lookups.rs"]
+mod lookups;
 #[path = "redirect/reads.rs"]
 mod reads;
 #[path = "redirect/restart.rs"]

@@ -344,7 +344,7 @@ impl TestedCommand {
     /// down a fault may forget it.
     pub(crate) fn note_blocked(&self, attempts: &BlockedAttempts) -> bool {
         lock(&self.blocked).add(attempts);
-        attempts.changes.is_empty()
+        attempts.changes.is_empty() && !attempts.has_slow_service
     }
 
     /// Returns the blocked attempts that prevent a pass. Nothing shows what the command would have done otherwise.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
+use std::time::Duration;
 use std::{fmt, fs};
 
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,8 @@ pub(super) const DNS_PORT: u16 = 53;
 const DEVICE_PORTS: [u16; 6] = [7, 9, 22, 23, 161, 623];
 /// The number of attempts of one kind that are kept, in case a program scans a network.
 pub(super) const ATTEMPT_LIMIT: usize = 64;
+/// How long a program may wait for an allowed service, in real time.
+pub(super) const SERVICE_LIMIT: Duration = Duration::from_secs(120);
 /// The types of the questions of DNS that ask for an address: A and AAAA (RFC 1035 and RFC 3596).
 const ADDRESS_QUESTIONS: [u16; 2] = [1, 28];
 const DNS_HEADER_BYTES: usize = 12;
@@ -30,6 +33,10 @@ pub struct BlockedAttempts {
     pub changes: BTreeSet<PathBuf>,
     /// The ports of the program's own devices.
     pub device_ports: BTreeSet<u16>,
+    /// The names that could not be looked up, each with the port that the program wanted, or 0 if it did not say.
+    pub lookups: BTreeSet<(String, u16)>,
+    /// Whether the virtual clock went on although a program was still waiting for an allowed service.
+    pub has_slow_service: bool,
 }
 
 /// A host that a program could not reach.
@@ -76,6 +83,9 @@ impl BlockedAttempts {
         self.channels.extend(other.channels.iter().cloned());
         self.changes.extend(other.changes.iter().cloned());
         self.device_ports.extend(&other.device_ports);
+        self.lookups
+            .extend(other.lookups.iter().take(ATTEMPT_LIMIT.saturating_sub(self.lookups.len())).cloned());
+        self.has_slow_service |= other.has_slow_service;
     }
 
     /// Returns the other hosts as a list in words, unless there are none.
@@ -89,12 +99,11 @@ impl BlockedAttempts {
     #[must_use]
     pub fn host_advice(&self) -> String {
         const RECORD: &str = "record the command again with a --device for each device";
-        let may_be_device = |port| DEVICE_PORTS.contains(&port) || self.device_ports.contains(&port);
         let options = self.hosts.iter().map(|host| match host {
-            OtherHost::Address(address) if !may_be_device(address.port()) => {
+            OtherHost::Address(address) if !self.may_be_device(address.port()) => {
                 Some(format!("--allow-host {address}"))
             }
-            // A name is blocked before the command shows the port that it wants.
+            OtherHost::Name(name) => self.options_for_name(name),
             _ => None,
         });
         match options.collect::<Option<Vec<_>>>() {
@@ -106,7 +115,36 @@ impl BlockedAttempts {
         }
     }
 
-    /// Returns a sentence for the blocked sockets, and one for the blocked changes, if there were any.
+    fn may_be_device(&self, port: u16) -> bool {
+        DEVICE_PORTS.contains(&port) || self.device_ports.contains(&port)
+    }
+
+    /// Returns the options that open a name, if each lookup has shown a port, and none is that of a device.
+    fn options_for_name(&self, asked: &str) -> Option<String> {
+        // The resolver may have appended a search domain.
+        let asked = normal_name(asked) + ".";
+        let lookups = Vec::from_iter(
+            self.lookups.iter().filter(|(name, _)| asked.starts_with(&(normal_name(name) + "."))),
+        );
+        let is_service = lookups.iter().all(|(_, port)| *port != 0 && !self.may_be_device(*port));
+        let options =
+            Vec::from_iter(lookups.iter().map(|(name, port)| format!("--allow-host {name}:{port}")));
+        (is_service && !options.is_empty() && self.lookups.len() < ATTEMPT_LIMIT).then(|| options.join(" "))
+    }
+
+    /// Says that a service was too slow, if one was. The command may then have run into a timeout of the virtual clock.
+    #[must_use]
+    pub fn describe_slow_service(&self) -> Option<String> {
+        self.has_slow_service.then(|| {
+            format!(
+                "the command waited for an allowed host, socket or pipe for more than {} s, so its result shows nothing; \
+                 check that the service answers",
+                SERVICE_LIMIT.as_secs()
+            )
+        })
+    }
+
+    /// Returns a sentence each for the blocked sockets, the blocked changes and a slow service, if there were any.
     #[must_use]
     pub fn describe_paths(&self) -> Vec<String> {
         let channels = first_paths(&self.channels).map(|paths| {
@@ -117,7 +155,7 @@ impl BlockedAttempts {
                 "the command could not change {paths}, because without user namespaces all files are read-only except for $TMPDIR, relative paths in the current folder and the hidden files in $HOME; let it write there, add --allow-write PATH, or allow user namespaces (docs/reference/sandbox.md)"
             )
         });
-        channels.into_iter().chain(changes).collect()
+        channels.into_iter().chain(changes).chain(self.describe_slow_service()).collect()
     }
 
     /// Removes the names that a program looks up without meaning another host, and each repetition of a name.
@@ -218,6 +256,21 @@ mod tests {
         for device in ["192.0.2.2:623", "192.0.2.2:8000"] {
             assert!(!advice(&["192.0.2.9:8200", device]).contains("--allow-host"), "{device}");
         }
+    }
+
+    #[test]
+    fn a_name_is_to_be_opened_only_if_all_its_ports_are_those_of_services() {
+        let advice = |ports: &[u16]| {
+            BlockedAttempts {
+                hosts: [OtherHost::Name("hook.rack1.example".to_owned())].into(),
+                lookups: ports.iter().map(|port| ("hook".to_owned(), *port)).collect(),
+                ..BlockedAttempts::default()
+            }
+            .host_advice()
+        };
+
+        assert!(advice(&[443]).contains("--allow-host hook:443; each run"));
+        assert!(!advice(&[443, 623]).contains("--allow-host") && !advice(&[443, 0]).contains("--allow-host"));
     }
 
     #[test]

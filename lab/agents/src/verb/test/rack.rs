@@ -196,7 +196,7 @@ fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
             "the command was not tested, because it also tries to reach {hosts}. {}",
             blocked.host_advice()
         ),
-        None if blocked.changes.is_empty() && blocked.channels.is_empty() => return Ok(()),
+        None if blocked.describe_paths().is_empty() => return Ok(()),
         // No case could be judged, because the blocked attempt may supply an exit code that the script forgets.
         None => format!("the command was not tested: {}", blocked.describe_paths().join("; ")),
     };

@@ -194,8 +194,8 @@ impl AskedCalls {
 }
 
 /// Returns the filter that asks only about the calls by which a command could leave through a socket, a named pipe or a
-/// device file.
-pub(super) fn watching_program() -> Vec<Instruction> {
+/// device file. With `watches_reads`, it also sees a command open a pipe to read from it.
+pub(super) fn watching_program(watches_reads: bool) -> Vec<Instruction> {
     let mut rules = vec![
         (libc::SYS_connect, vec![ASK]),
         (libc::SYS_sendmmsg, vec![ASK]),
@@ -204,7 +204,10 @@ pub(super) fn watching_program() -> Vec<Instruction> {
     ];
     for argument in path_arguments() {
         match argument.usage {
-            PathUse::Open => rules.push((argument.call, rule_for_open(argument.position, ALLOW))),
+            PathUse::Open => rules.push((
+                argument.call,
+                rule_for_open(argument.position, if watches_reads { ASK } else { ALLOW }),
+            )),
             PathUse::Overwrite => rules.push((argument.call, vec![ASK])),
             _ => {}
         }

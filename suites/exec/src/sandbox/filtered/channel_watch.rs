@@ -28,6 +28,9 @@ use crate::sandbox::blocked::ATTEMPT_LIMIT;
 use crate::sandbox::channels::DEAD_SOCKET_MODE;
 use crate::sandbox::{BlockedAttempts, HostWatch, OtherHost, Reach};
 
+/// The file in a sandbox's folder which says that a named pipe may be allowed, for which a program may wait.
+const PIPES_MARK: &str = "has-pipes";
+
 /// The attempts in each sandbox, by the inode of its IPC namespace. The fork of a warm interpreter moves to the sandbox of
 /// its run, but still asks the supervisor of the interpreter's sandbox.
 static ATTEMPTS: Mutex<BTreeMap<u64, BlockedAttempts>> = Mutex::new(BTreeMap::new());
@@ -54,6 +57,13 @@ impl ChannelWatch {
     pub(in crate::sandbox) fn start(folder: &Path, keeper: u32, reach: &Reach) -> io::Result<Self> {
         // The library repeats the calls which a signal has interrupted during their question.
         std::fs::write(folder.join(LIBRARY_FILE), LIBRARY)?;
+        if reach
+            .services
+            .iter()
+            .any(|path| path.metadata().is_ok_and(|it| it.is_dir() || it.file_type().is_fifo()))
+        {
+            std::fs::write(folder.join(PIPES_MARK), "")?;
+        }
         let namespace = namespace_of(Caller(keeper))?;
         let devices = reach.devices.iter().map(|device| device.address).collect();
         let pingable = (reach.watch() == HostWatch::Every).then_some(devices);
@@ -80,17 +90,20 @@ impl Drop for ChannelWatch {
 }
 
 /// The helper's connection to the watch. It is made before the helper joins the namespaces, which hide that socket.
-pub(in crate::sandbox) struct WatchEntry(UnixDatagram);
+pub(in crate::sandbox) struct WatchEntry {
+    connection: UnixDatagram,
+    has_pipes: bool,
+}
 
 impl WatchEntry {
     pub(in crate::sandbox) fn connect(folder: &Path) -> io::Result<Self> {
-        supervisor::connect(folder).map(Self)
+        Ok(Self { connection: supervisor::connect(folder)?, has_pipes: folder.join(PIPES_MARK).exists() })
     }
 
     /// Puts this thread, which has to become the program, under the watch.
     pub(in crate::sandbox) fn submit(self, folder: &Path, command: &mut Command) -> io::Result<()> {
         add_library(command, folder.join(LIBRARY_FILE).as_os_str());
-        supervisor::submit(self.0, &calls::watching_program())
+        supervisor::submit(self.connection, &calls::watching_program(self.has_pipes))
     }
 }
 
@@ -123,6 +136,10 @@ impl WatchPolicy {
 impl Policy for WatchPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
         let caller = Caller(question.thread);
+        if let Some(lookup) = read_lookup(question) {
+            self.note(caller, &lookup);
+            return Answer::Refuse(Errno::EBADF);
+        }
         note_service(&mut self.waits, &self.services, question);
         let host = match read_target(caller, question) {
             Ok(Peer::Path(path)) => {
@@ -144,13 +161,30 @@ impl Policy for WatchPolicy {
         Answer::Allow
     }
 
-    fn awaits_service(&self) -> bool {
-        self.waits.is_waiting()
+    fn awaits_service(&mut self) -> bool {
+        let mut overdue = None;
+        let is_waiting = self.waits.is_waiting(|caller| overdue = Some(caller));
+        if let Some(caller) = overdue {
+            self.note(caller, &BlockedAttempts { has_slow_service: true, ..BlockedAttempts::default() });
+        }
+        is_waiting
     }
 
     fn blocked(&self) -> BlockedAttempts {
         lock(&ATTEMPTS).get(&self.namespace).cloned().unwrap_or_default()
     }
+}
+
+/// Returns the failed lookup that the preloaded library reports. It connects no socket, and passes a name and a port.
+pub(super) fn read_lookup(question: &Question) -> Option<BlockedAttempts> {
+    let [socket, name, port, ..] = question.arguments;
+    if question.call != libc::SYS_connect || socket as i32 != -1 {
+        return None;
+    }
+    let name = Caller(question.thread).read_path(name).ok()?.into_os_string().into_string().ok()?;
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+    let lookups = is_plain.then_some((name, port as u16)).into_iter().collect();
+    Some(BlockedAttempts { lookups, ..BlockedAttempts::default() })
 }
 
 /// Notes a call that uses one of the sockets and named pipes in `services`, or that turns to the network afterwards.

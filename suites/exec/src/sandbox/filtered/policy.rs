@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::caller::{Caller, Peer};
-use super::channel_watch::note_service;
+use super::channel_watch::{note_service, read_lookup};
 use super::file_policy::FilePolicy;
 use super::listener::{Answer, Question};
 use super::network_policy::NetworkPolicy;
@@ -28,6 +28,10 @@ pub(super) struct FilterPolicy {
 
 impl Policy for FilterPolicy {
     fn answer(&mut self, question: &Question) -> Answer {
+        if let Some(lookup) = read_lookup(question) {
+            self.files.blocked.add(&lookup);
+            return Answer::Refuse(Errno::EBADF);
+        }
         note_service(&mut self.network.waits, &self.services, question);
         self.decide(question).unwrap_or_else(|error| {
             // Any other error means that the arguments are invalid, or that the caller has ended.
@@ -43,8 +47,8 @@ impl Policy for FilterPolicy {
         })
     }
 
-    fn awaits_service(&self) -> bool {
-        self.network.waits.is_waiting()
+    fn awaits_service(&mut self) -> bool {
+        self.network.waits.is_waiting(|_| self.files.blocked.has_slow_service = true)
     }
 
     fn blocked(&self) -> BlockedAttempts {

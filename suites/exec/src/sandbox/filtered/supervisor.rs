@@ -32,7 +32,7 @@ pub(super) trait Policy: Debug + Send {
     fn blocked(&self) -> BlockedAttempts;
 
     /// Returns whether a program waits for a service outside.
-    fn awaits_service(&self) -> bool {
+    fn awaits_service(&mut self) -> bool {
         false
     }
 }
@@ -109,7 +109,7 @@ impl Supervisor {
 
 impl CallFilter for Supervisor {
     fn has_open_question(&self) -> bool {
-        let Ok(state) = self.state.try_lock() else { return true };
+        let Ok(mut state) = self.state.try_lock() else { return true };
         let sources = state.listeners.iter().map(AsFd::as_fd).chain([self.arrivals.as_fd()]);
         let events = poll_all(sources, PollTimeout::ZERO);
         events.is_empty()
