@@ -62,7 +62,7 @@ pub use basis::{Sighting, SourceBasis};
 pub use credentials::{Credentials, DeviceLogin, SharedAddress};
 pub use device::{Device, DeviceOutput, RequestCounts};
 pub use error::Error;
-pub use face::orders::{AcceptedOrder, AcceptedSetting, RecordedSetting, Setting};
+pub use face::orders::{AcceptedOrder, AcceptedSetting, RecordedPlace, RecordedSetting, Setting};
 pub use face::{
     AddressedReplies, DecodedRequest, DynFace, Face, FaceContext, FaceReply, IncomingBytes, NeighbourCommand,
     RandomSource, ReportedPower, RequestEffect, RequestHandler, RequestLog, RequestOutcome, TrafficListener,

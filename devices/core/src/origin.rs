@@ -56,6 +56,8 @@ pub enum Invention {
     UnknownEffect,
     /// That a plug which is off stays off after a cycle. Many devices switch it on.
     CycleWhileOff,
+    /// The answer to a read that was recorded only after a write which has not happened. It may show the effect of that write.
+    ReadWithoutWrite,
 }
 
 /// A part of a login. It is an entry of `unchecked-login`.

@@ -4,12 +4,20 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use fencelab_devices::DeviceSpec;
+use fencelab_learn::{JobDevice, NamedTranscript, RecordedJob};
 use fencelab_suites::shell_quote;
 use fencelab_transcript::Transcript;
 
 /// Adds the action and the plug to marks that lack them. Returns whether a mark has changed.
 pub(crate) fn complete(transcript: &mut Transcript) -> bool {
     fencelab_learn::complete_marks(transcript, &known_devices)
+}
+
+/// Returns whether a standard shows the writes of a recording, which then needs no marks to be tested.
+pub(crate) fn has_job(transcript: &Transcript) -> bool {
+    let named = [NamedTranscript { name: "job.jsonl".to_owned(), transcript: transcript.clone() }];
+    JobDevice::choose(&named[0], &named, &known_devices)
+        .is_some_and(|device| !RecordedJob::play(device.spec(), transcript).is_empty())
 }
 
 /// Returns the devices with SNMP that are inside the program.

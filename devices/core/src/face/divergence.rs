@@ -89,6 +89,12 @@ pub struct ReplayOutcome {
     /// The recorded power commands that have not come, without the words that differ in each call.
     #[serde(skip)]
     pub missing_commands: Vec<String>,
+    /// The last read of a command that its recording lacks, and that the emulator has answered instead.
+    #[serde(skip)]
+    pub unrecorded_read: Option<ReplayDivergence>,
+    /// The first read of a command whose answer may show a write that has not happened.
+    #[serde(skip)]
+    pub unsupported_read: Option<String>,
 }
 
 /// A request to a replay that takes another plug.

@@ -48,6 +48,21 @@ pub struct RecordedSetting {
     pub setting: Setting,
     /// How often a server was started after it. A boot device that comes after its start has no effect.
     pub later_starts: usize,
+    /// Where it stands among the other writes.
+    pub place: RecordedPlace,
+}
+
+/// The place of a setting among the writes to its device. The default allows any order.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct RecordedPlace {
+    /// How many of the first settings had their answers when it was sent. The others before it were still under way.
+    pub earlier_settings: usize,
+    /// How often a server was started before it.
+    pub earlier_starts: usize,
+    /// The number of other power commands before it.
+    pub earlier_stops: usize,
+    /// The number of those after it.
+    pub later_stops: usize,
 }
 
 /// A setting that an emulated device has accepted.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::{DivergenceKind, ReplayDivergence, ReplayLogin, ReplayOutcome};
 use crate::face::FaceContext;
-use crate::face::orders::{RecordedSetting, Setting};
+use crate::face::orders::{RecordedPlace, RecordedSetting, Setting};
 
 /// The number of unrecorded writes that a device keeps.
 const UNRECORDED_MAX: usize = 16;
@@ -49,6 +49,12 @@ pub(crate) enum StepRole {
 #[derive(Debug)]
 pub(crate) struct JobStep<E> {
     pub(crate) role: StepRole,
+    /// Its name in messages.
+    pub(crate) name: String,
+    /// Its line in the transcript.
+    pub(crate) line: usize,
+    /// When it was sent.
+    pub(crate) at: Duration,
     /// Whether the real device has answered it with a success.
     pub(crate) is_accepted: bool,
     /// The delay of that answer.
@@ -107,12 +113,22 @@ impl<E> JobScript<E> {
     /// Returns the writes that the real device has accepted, except for the power commands.
     pub(crate) fn settings(&self) -> Vec<RecordedSetting> {
         let accepted = Vec::from_iter(self.steps.iter().filter(|step| step.is_accepted));
-        let starts = Vec::from_iter(
-            (0..accepted.len()).filter(|it| accepted[*it].role == StepRole::Power { starts: true }),
-        );
+        let count = |steps: &[&JobStep<E>], starts| {
+            steps.iter().filter(|step| step.role == StepRole::Power { starts }).count()
+        };
         let settings = accepted.iter().enumerate().filter_map(|(index, step)| {
-            let later_starts = starts.len() - starts.partition_point(|start| *start < index);
-            Some(RecordedSetting { setting: step.setting()?.clone(), later_starts })
+            let setting = step.setting()?.clone();
+            let (earlier, later) = accepted.split_at(index);
+            let earlier_settings = earlier.iter().filter(|it| it.setting().is_some());
+            let place = RecordedPlace {
+                earlier_settings: earlier_settings
+                    .take_while(|it| it.at.saturating_add(it.took) <= step.at)
+                    .count(),
+                earlier_starts: count(earlier, true),
+                earlier_stops: count(earlier, false),
+                later_stops: count(later, false),
+            };
+            Some(RecordedSetting { setting, later_starts: count(later, true), place })
         });
         settings.collect()
     }
@@ -126,6 +142,11 @@ pub(crate) struct RecordedRead<'a, E> {
     pub(crate) missing: Vec<&'a E>,
     /// The writes that the device has accepted, but that were recorded after the answer.
     pub(crate) later: Vec<&'a E>,
+    name: &'a str,
+    /// Whether it was recorded after any other write that the device has not accepted. No standard says what that changes.
+    follows_unknown_effect: bool,
+    /// The same read before that write.
+    before_effect: Option<&'a E>,
 }
 
 /// How far a run has come in a [`JobScript`].
@@ -191,12 +212,42 @@ impl<E> JobProgress<E> {
                 shown.iter().filter(|it| (**it < index) == is_before && self.played[**it] != is_before);
             chosen.map(|it| &steps[*it].exchange).collect()
         };
+        let unknown_effect = (0..index).find(|it| {
+            steps[*it].writes() && steps[*it].is_accepted && !self.played[*it] && !shown.contains(it)
+        });
+        let before_effect = unknown_effect.and_then(|write| reads.iter().rfind(|read| **read < write));
         Some(RecordedRead {
+            name: &steps[index].name,
+            follows_unknown_effect: unknown_effect.is_some(),
+            before_effect: before_effect.map(|read| &steps[*read].exchange),
             exchange: &steps[index].exchange,
             took: self.delay_of(index),
             missing: select(true),
             later: select(false),
         })
+    }
+
+    /// Notes that the client gets a recorded answer. After a write that has not happened, the recording supports that answer
+    /// only if it was the same before the write.
+    pub(crate) fn note_answer(&mut self, read: &RecordedRead<'_, E>, is_same_answer: fn(&E, &E) -> bool) {
+        if read.follows_unknown_effect
+            && !read.before_effect.is_some_and(|it| is_same_answer(it, read.exchange))
+        {
+            self.outcome.unsupported_read.get_or_insert_with(|| read.name.to_owned());
+        }
+    }
+
+    /// Notes a read that the recording lacks. It is harmless, but may explain why the client fails.
+    pub(crate) fn note_unrecorded_read(&mut self, now: Duration, name: String) {
+        let next = self.played.iter().rposition(|played| *played).map_or(0, |last| last + 1);
+        let expected = self.script.steps[next..].iter().find(|step| step.is_accepted);
+        self.outcome.unrecorded_read = Some(ReplayDivergence {
+            at: now,
+            line: expected.map(|step| step.line),
+            expected: expected.map_or("no further request", |step| &step.name).to_owned(),
+            came: name,
+            kind: DivergenceKind::Unrecorded,
+        });
     }
 
     /// The reads between the furthest accepted write and the next one are answered in their order, and the last repeats.
@@ -302,6 +353,9 @@ mod tests {
     fn script(text: &str) -> Arc<JobScript<(char, usize)>> {
         let steps = text.chars().enumerate().map(|(line, letter)| JobStep {
             role: if letter.is_uppercase() { StepRole::Setting(Setting::default()) } else { StepRole::Read },
+            name: letter.to_string(),
+            line,
+            at: Duration::ZERO,
             is_accepted: true,
             took: Duration::ZERO,
             exchange: (letter, line),
@@ -336,6 +390,21 @@ mod tests {
         assert_eq!(play("aABa", "Ba"), "2 0");
         assert_eq!(play("ABa", "Ba"), "1 2-");
         assert_eq!(play("aA", "Aa"), "1 0+");
+    }
+
+    #[test]
+    fn an_answer_after_a_missing_write_needs_the_same_answer_before_it() {
+        let is_supported = |recorded: &str, is_same_answer| {
+            let script = script(recorded);
+            let mut progress = JobProgress::new(&script);
+            progress.played[recorded.find('B').unwrap()] = true;
+            let read = progress.read(&script, |it| it.0 == 'x', |_| false).unwrap();
+            progress.note_answer(&read, is_same_answer);
+            progress.outcome().unsupported_read.is_none()
+        };
+
+        assert!(is_supported("BxAx", |_, _| false) && is_supported("xABx", |_, _| true));
+        assert!(!is_supported("BAx", |_, _| true) && !is_supported("xABx", |_, _| false));
     }
 
     #[test]

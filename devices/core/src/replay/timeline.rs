@@ -68,10 +68,10 @@ impl Timeline {
         self.requests.is_empty()
     }
 
-    /// Returns whether any request is not known to be a read or a login.
+    /// Returns whether the device has answered, without an error, any request that is not known to be a read or a login.
     #[must_use]
-    pub fn may_write(&self) -> bool {
-        self.requests.iter().any(|request| request.purpose.is_fixed())
+    pub fn may_have_written(&self) -> bool {
+        self.requests.iter().any(|request| request.purpose.is_fixed() && request.answer.is_some())
     }
 
     /// Makes the plugs and the logins of an emulated device as slow as the recorded ones. Its other answers come at once.

@@ -2,6 +2,7 @@
 
 mod jobs;
 mod observing;
+mod redfish_jobs;
 mod scripts;
 mod trust;
 mod under_faults;

@@ -82,8 +82,9 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
         .args(agent("{host}", "{port}", "fencelab", "3", "off")));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
     assert!(
-        all_output(&other)
-            .contains("differs: 1-off.jsonl (fence_apc_snmp, off of plug 2)\n  the run ended with exit 1"),
+        all_output(&other).contains("differs: 1-off.jsonl (fence_apc_snmp, off of plug 2)\n  line ")
+            && all_output(&other).contains("got a read of")
+            && !all_output(&other).contains("sandbox"),
         "{}",
         all_output(&other)
     );

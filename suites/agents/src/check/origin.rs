@@ -32,6 +32,15 @@ pub(crate) fn apply(case: &Case, spec: &DeviceSpec, run: &AgentRun, result: &mut
         return;
     }
 
+    // A command that has done its whole job has passed, whatever it has read on the way.
+    if unsupported_read(run).is_some() && (breach.is_some() || !run.exit.is_success()) {
+        let may_be_unsafe =
+            breach.is_some_and(|it| it.harm() == Some(Harm::Unsafe) || it.class == BreachClass::Hang);
+        let invention = Invention::ReadWithoutWrite;
+        *result = CheckResult::NotObserved(ObservationGap::Invented { invention, may_be_unsafe });
+        return;
+    }
+
     let invention = match breach {
         Some(breach) => invention_behind(breach, case, spec, run),
         None => {
@@ -73,6 +82,11 @@ pub(crate) fn invented_result(case: &Case, played: &PlayedCase) -> Option<CheckR
     let mut requests = played.run.requests.iter().filter(|_| played.spec.is_draft());
     let invention = requests.find_map(|request| invented_refusal(case, &played.spec, request))?;
     Some(CheckResult::NotObserved(ObservationGap::Invented { invention, may_be_unsafe: false }))
+}
+
+/// Returns a read of a user's command whose recorded answer may show a write that has not happened.
+fn unsupported_read(run: &AgentRun) -> Option<&String> {
+    run.device.as_ref()?.replay.as_ref()?.unsupported_read.as_ref()
 }
 
 /// Returns what is invented about a whole case, whatever the agent asks.
@@ -221,7 +235,9 @@ pub(crate) fn unjudged<'a>(
     let (may_be_unsafe, invention) = withheld.max()?;
     let (spec, run) = (&*played.spec, &played.run);
 
-    let weight = if spec.is_draft() || invention == Invention::UncheckedLogin {
+    let weight = if invention == Invention::ReadWithoutWrite {
+        if may_be_unsafe { GapWeight::MayBeUnsafe } else { GapWeight::Recordable }
+    } else if spec.is_draft() || invention == Invention::UncheckedLogin {
         weigh(case, spec, invention, may_be_unsafe)
     } else if case.faults.is_empty() && must_succeed(case, spec) && check_contract(case, run).is_ok() {
         GapWeight::OrdinaryCall
@@ -234,6 +250,7 @@ pub(crate) fn unjudged<'a>(
         [run].into_iter().chain(&played.other).chain(&played.retry).flat_map(|it| &it.requests);
     let request = match invention {
         Invention::FrozenState => frozen_answer(case, run),
+        Invention::ReadWithoutWrite => None,
         // It holds a password other than the run's own, which would not be masked.
         _ if case.login != LoginKind::Right => None,
         Invention::UnknownEffect => possible_order(case, run),
@@ -246,7 +263,7 @@ pub(crate) fn unjudged<'a>(
         uses_cycle: case.action == Action::Reboot && case.uses_cycle(),
         action: case.action,
         plug: case.plug.clone(),
-        request: request.map(|request| quote(request, run)),
+        request: request.map(|request| quote(request, run)).or_else(|| unsupported_read(run).cloned()),
     })
 }
 

@@ -174,9 +174,10 @@ impl JudgedJob<'_> {
             }
             _ if job == self.own && self.may_mislead_tool() => Symptom::ToolMisreads,
             JobFlaw::NoSetting(_) | JobFlaw::NoCommand(..) => Symptom::NotAccepted,
-            JobFlaw::LateSetting(_) | JobFlaw::ReplacedSetting(_) | JobFlaw::OtherCommand(..) => {
-                Symptom::OtherJob
-            }
+            JobFlaw::LateSetting(_)
+            | JobFlaw::EarlySetting(..)
+            | JobFlaw::ReplacedSetting(_)
+            | JobFlaw::OtherCommand(..) => Symptom::OtherJob,
             JobFlaw::NotReached(power, _) | JobFlaw::Left(power, _) | JobFlaw::Misreported(power, _) => {
                 if *power == Power::Off {
                     Symptom::FalseOff

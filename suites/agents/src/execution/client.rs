@@ -311,7 +311,9 @@ impl ClientRunner<'_> {
         redactor.extend(masker.redactor().scan().secrets());
 
         let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
-        let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
+        let divergences = outcome
+            .flat_map(|it| it.divergences.iter_mut().chain(&mut it.unrecorded_read))
+            .map(|it| &mut it.came);
         for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
             *text = redactor.mask_quotation(text);
         }
@@ -369,7 +371,9 @@ impl ClientRunner<'_> {
         clock.settle().await.map_err(ClientFailure::Ungoverned)?;
         if status.is_some() && !leftovers.running_programs().is_empty() {
             let waiting = background::await_requests(&leftovers, devices, clock, self.limit.while_polling);
-            ended = clock.govern(None, waiting).await.map_err(ClientFailure::Ungoverned)?.unwrap_or(ended);
+            let last_request = clock.govern(None, waiting).await.map_err(ClientFailure::Ungoverned)?;
+            ended = last_request
+                .map_or(ended, |at| ended.max(at.saturating_add(background::LAST_ANSWER)).min(clock.now()));
         }
         child.end().await;
         drop(leftovers);

@@ -86,8 +86,11 @@ pub(crate) fn find_flaw(job: &RecordedJob, promise: CommandPromise, run: &AgentR
     let plugs = Vec::from_iter(job.plugs().into_iter().map(|plug| PlugJob::new(job, plug, run)));
     let of_states =
         plugs.iter().filter(|_| promise == CommandPromise::NewState).filter_map(PlugJob::state_flaw);
-    let flaws =
-        plugs.iter().filter_map(PlugJob::command_flaw).chain(settings::find_flaw(job, run)).chain(of_states);
+    let flaws = plugs
+        .iter()
+        .filter_map(PlugJob::command_flaw)
+        .chain(settings::check(job, run).err())
+        .chain(of_states);
     flaws.min_by_key(|flaw| matches!(flaw, JobFlaw::Misreported(..)))
 }
 

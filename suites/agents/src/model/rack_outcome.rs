@@ -9,6 +9,8 @@ pub enum JobFlaw {
     NoSetting(String),
     /// It has accepted the setting only after the server was started.
     LateSetting(String),
+    /// It has accepted the first setting only before the second, which came first in the recording.
+    EarlySetting(String, String),
     /// The command has replaced this setting by another one.
     ReplacedSetting(String),
     /// It has not accepted this power command for the plug.
@@ -42,6 +44,9 @@ impl std::fmt::Display for JobFlaw {
         match self {
             Self::NoSetting(name) => write!(f, "{}{name}", Self::MISSING),
             Self::LateSetting(name) => write!(f, "{name} came only after the server was started"),
+            Self::EarlySetting(name, other) => {
+                write!(f, "{name} came before {other}, unlike in the recording")
+            }
             Self::ReplacedSetting(name) => write!(f, "it has replaced {name} by another one"),
             Self::NoCommand(command, plug) => {
                 write!(f, "{}{}`{command}` for plug {plug}", Self::MISSING, Self::COMMAND)

@@ -84,6 +84,9 @@ pub(crate) fn reason(invention: Invention) -> &'static str {
         Invention::NoRights => "no recording shows what an account without rights may see",
         Invention::UnknownEffect => "an additional request may have switched another plug",
         Invention::CycleWhileOff => "no recording shows what a cycle does to a plug that is off",
+        Invention::ReadWithoutWrite => {
+            "a read got an answer that was recorded after a write which had not happened"
+        }
         Invention::Shape => "no recording shows the device with other plugs",
         Invention::FrozenState => {
             "the draft has a fixed answer whose state does not change when the plug is switched"

@@ -81,7 +81,8 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
 
         let mut answers = Vec::new();
         for case in coverage.unjudged.sorted() {
-            if case.prevents_pass() && pair.spec.is_draft() {
+            if case.prevents_pass() && (pair.spec.is_draft() || case.invention == Invention::ReadWithoutWrite)
+            {
                 let cells = report.cells.iter_mut();
                 withhold_passes(
                     cells.filter(|it| it.agent == coverage.agent && it.device == coverage.device),
@@ -136,7 +137,7 @@ fn is_asked_for(plan: &Plan, case: &UnjudgedCase) -> bool {
             }
             Invention::Shape => !plan.shape.is_empty(),
             Invention::MissingPlug => plan.plugs.contains(&case.plug),
-            Invention::CycleWhileOff => false,
+            Invention::CycleWhileOff | Invention::ReadWithoutWrite => false,
             Invention::UnknownRequest
             | Invention::UnknownPlug
             | Invention::FrozenState
@@ -147,6 +148,15 @@ fn is_asked_for(plan: &Plan, case: &UnjudgedCase) -> bool {
 }
 
 fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
+    if let Some(read) = case.request.as_ref().filter(|_| case.invention == Invention::ReadWithoutWrite) {
+        let name =
+            if case.fault.is_empty() { "a case".to_owned() } else { format!("the fault `{}`", case.fault) };
+        return format!(
+            "{name} was not judged. The command went on after a write that had not happened, and the recording does not \
+             show the answer to {read} without that write. Stop when a write fails, or record a run that also makes this \
+             request right before the write"
+        );
+    }
     if let Some(call) = case.request.as_ref().filter(|_| !pair.spec.is_draft()) {
         return format!(
             "the call `{call}` is not emulated, so the cases that make this call could not be judged"

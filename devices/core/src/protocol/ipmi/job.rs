@@ -22,6 +22,9 @@ const DCMI: u8 = 0xdc;
 const DCMI_READS: [u8; 9] = [0x01, 0x02, 0x03, 0x06, 0x07, 0x09, 0x0c, 0x10, 0x13];
 /// The group commands with which ipmitool asks whether a BMC knows PICMG, VITA or HPM.2.
 const DISCOVERIES: [u8; 3] = [0x00, 0x01, 0x3e];
+/// The boot parameters "set in progress" and "boot info acknowledge" (IPMI 2.0, table 28-14).
+const BOOT_LOCK: u8 = 0;
+const BOOT_ACKNOWLEDGE: u8 = 4;
 
 /// A recorded request to the controller at an address, with its answer.
 #[derive(Debug)]
@@ -56,7 +59,18 @@ impl IpmiFace {
         let script = IpmiScript::from_transcript(recording);
         let mut exchanges = Vec::from_iter(script.sessions.iter().flat_map(|session| &session.exchanges));
         exchanges.sort_by_key(|exchange| exchange.line);
-        let steps = exchanges.into_iter().map(step_of).collect();
+        let mut steps = Vec::from_iter(exchanges.into_iter().map(step_of));
+        // ipmitool clears the acknowledgement under the lock of a boot device, and goes on if that is refused.
+        for pair in script.sessions.iter().flat_map(|session| session.exchanges.windows(2)) {
+            if [&pair[0], &pair[1]].map(|it| boot_parameter(&it.request))
+                == [Some(BOOT_LOCK), Some(BOOT_ACKNOWLEDGE)]
+            {
+                let same = steps
+                    .iter_mut()
+                    .filter(|it| it.exchange.is_repeated_by(LanMessage::BMC, &pair[1].request));
+                same.for_each(|step| step.role = StepRole::Read);
+            }
+        }
         let job =
             JobScript::new(steps, options, |one, other| one.is_repeated_by(other.address, &other.request));
 
@@ -83,6 +97,9 @@ fn step_of(exchange: &IpmiExchange) -> JobStep<IpmiStep> {
     };
     JobStep {
         role: role_of(address, &request, true),
+        name: format!("`{}`", request.name()),
+        line: exchange.line,
+        at: exchange.at,
         is_accepted: answer.as_ref().is_some_and(|(response, _)| response.completion.is_ok()),
         took: answer.as_ref().map(|(_, took)| *took).unwrap_or_default(),
         exchange: IpmiStep { address, request, response: answer.clone().map(|(response, _)| response) },
@@ -108,15 +125,19 @@ pub(super) fn role_of(address: u8, request: &Request, is_recorded: bool) -> Step
     }
 }
 
-/// Tools surround a write with locks and notes, and go on if those are refused. So they count as reads.
+/// Returns the number of the boot parameter that a request sets.
+fn boot_parameter(request: &Request) -> Option<u8> {
+    let is_boot = (request.netfn, request.command) == (NetFn::CHASSIS, number::SET_SYSTEM_BOOT_OPTIONS);
+    request.data.first().filter(|_| is_boot).map(|parameter| parameter & 0x7f)
+}
+
+/// Tools surround a write with a lock, and go on if that is refused. So a lock counts as a read.
 fn changes_nothing(request: &Request) -> bool {
     let name = request.name();
     match (request.netfn, request.data.as_slice()) {
         (NetFn::GROUP, [DCMI, ..]) => DCMI_READS.contains(&request.command),
         (NetFn::GROUP, [_, ..]) => DISCOVERIES.contains(&request.command),
-        (NetFn::CHASSIS, [parameter, ..]) if request.command == number::SET_SYSTEM_BOOT_OPTIONS => {
-            parameter & 0x7f < boot_options::BOOT_FLAGS
-        }
+        _ if boot_parameter(request) == Some(BOOT_LOCK) => true,
         // Operation 3 only tests a password (IPMI 2.0 §22.30).
         (NetFn::APP, [_, operation, ..]) if request.command == number::SET_USER_PASSWORD => {
             operation & 3 == 3
@@ -134,8 +155,7 @@ fn changes_nothing(request: &Request) -> bool {
 }
 
 fn name_of(request: &Request, is_recorded: bool) -> String {
-    let is_boot = (request.netfn, request.command) == (NetFn::CHASSIS, number::SET_SYSTEM_BOOT_OPTIONS);
-    if let Some(boot) = boot_options::override_in(&request.data).filter(|_| is_boot) {
+    if let Some(boot) = boot_parameter(request).and(boot_options::override_in(&request.data)) {
         let mode = match boot.map(|boot| (boot.is_uefi, boot.is_persistent)) {
             Some((true, true)) => " (UEFI, persistent)",
             Some((true, false)) => " (UEFI)",

@@ -1,5 +1,8 @@
 //! The recorded job of a command on a Redfish service: which requests read, and what the others write.
 
+pub(super) mod headers;
+pub(super) mod sessions;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +11,7 @@ use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Request, Response};
 use serde_json::Value;
 
+use self::sessions::RecordedSessions;
 use super::actions::RESET_TYPE;
 use super::address::{self, ROOT};
 use super::described::RedfishFace;
@@ -37,6 +41,11 @@ impl RedfishStep {
         resource_of(&self.path)
     }
 
+    /// Returns the status and the content of its answer.
+    pub(super) fn answer(&self) -> Option<(u16, Vec<u8>)> {
+        self.exchange.response(None).map(|response| (response.status, response.body))
+    }
+
     /// Returns whether a request names the recorded users. Those of a login may differ, but those of a write are its values.
     pub(super) fn has_same_users(&self, request: &Request) -> bool {
         let [recorded, sent] =
@@ -60,6 +69,7 @@ pub(crate) struct RedfishJob {
     /// Its answer to a request without a login.
     pub(super) challenge: Option<Response>,
     pub(super) handshake: Duration,
+    pub(super) sessions: RecordedSessions,
 }
 
 impl RedfishFace {
@@ -67,7 +77,9 @@ impl RedfishFace {
     pub(crate) fn with_job(&self, recording: &Transcript, options: &JobOptions) -> Self {
         let (refused, answered): (Vec<_>, Vec<_>) =
             HttpScript::from_transcript(recording).exchanges.into_iter().partition(HttpExchange::is_refused);
-        let steps = Vec::from_iter(answered.into_iter().filter_map(|exchange| self.step_of(exchange)));
+        let sessions = RecordedSessions::new(&answered);
+        let mut steps = Vec::from_iter(answered.into_iter().filter_map(|exchange| self.step_of(exchange)));
+        steps.retain(|step| !sessions.is_own(&step.exchange.path));
         let is_open = steps.iter().any(|step| {
             let RedfishStep { path, exchange, .. } = &step.exchange;
             let is_public = ["/redfish", ROOT].contains(&path.as_str())
@@ -87,6 +99,7 @@ impl RedfishFace {
         let job = RedfishJob {
             script: Arc::new(JobScript::new(steps, options, is_same)),
             is_open,
+            sessions,
             challenge: refused.first().and_then(|exchange| exchange.response(None)),
             handshake: if options.has_recorded_times {
                 handshake::of_connection(recording, usize::MAX)
@@ -98,11 +111,20 @@ impl RedfishFace {
         Self { is_plain, job: Some(Arc::new(job)), ..self.clone() }
     }
 
+    /// Returns whether the recorded job changes the resource at an address.
+    pub(super) fn has_recorded_write_to(&self, path: &str) -> bool {
+        let mut steps = self.job.iter().flat_map(|job| job.script.steps());
+        steps.any(|step| step.setting().is_some() && step.exchange.path == path)
+    }
+
     fn step_of(&self, exchange: HttpExchange) -> Option<JobStep<RedfishStep>> {
         let (method, target) = exchange.method_and_target();
         let request = Request { body: exchange.content(), ..Request::new(method, target) };
         Some(JobStep {
             role: role_of(&request, RedfishTarget::decode(self, &request), true)?,
+            name: name_of(&request),
+            line: exchange.line,
+            at: exchange.at,
             is_accepted: exchange
                 .response(None)
                 .is_some_and(|it| it.status < if is_read(&request) { 400 } else { 304 }),
@@ -118,12 +140,16 @@ pub(super) fn is_read(request: &Request) -> bool {
         && address::from_target(&request.target).starts_with("/redfish")
 }
 
-/// Returns what a request is for, or `None` if it is about a session.
+/// Names a request without its query and its content, which may hold secrets.
+pub(super) fn name_of(request: &Request) -> String {
+    format!("`{} {}`", request.method, address::from_target(&request.target))
+}
+
+/// Returns what a request is for, or `None` if it is a login.
 pub(super) fn role_of(request: &Request, target: RedfishTarget, is_recorded: bool) -> Option<StepRole> {
     let path = address::from_target(&request.target);
     Some(match (target.op, target.reset) {
-        (RequestKind::Session, _) => return None,
-        _ if path.contains("/Sessions/") => return None,
+        (RequestKind::Session, _) if request.method == "POST" && !path.contains("/Actions/") => return None,
         (RequestKind::Status, _) => StepRole::Look,
         _ if is_read(request) => StepRole::Read,
         (RequestKind::Command(_) | RequestKind::Control, Some(Ok(reset))) => {
@@ -152,7 +178,7 @@ pub(super) fn setting_of(request: &Request, is_recorded: bool) -> Setting {
         values.replace_range(end.., "…");
     }
     let with = if values.is_empty() { "" } else { " with " };
-    let name = format!("`{} {path}`{with}{values}", request.method);
+    let name = format!("{}{with}{values}", name_of(request));
     // An insertion and an ejection replace each other.
     let target =
         if path.ends_with("Media") { resource_of(&path).to_owned() } else { format!("{path} {pointers:?}") };

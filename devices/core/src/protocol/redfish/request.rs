@@ -48,7 +48,10 @@ impl RedfishTarget {
                     });
             }
             None if is_read && system.is_some() => target.op = RequestKind::Status,
-            None if !is_read && content.routes.find_sessions(&path).is_some() => {
+            None if !is_read
+                && content.routes.find_sessions(&path).is_some()
+                && !face.has_recorded_write_to(&path) =>
+            {
                 target.op = RequestKind::Session
             }
             _ => {}

@@ -14,8 +14,13 @@ use crate::replay::job::{JobOptions, JobScript, JobStep, StepRole};
 #[derive(Debug)]
 pub(crate) struct SnmpStep {
     pub(super) binding: Binding,
-    /// `None` if there was no answer.
+    /// `None` if there was no answer, or no value to read.
     pub(super) status: Option<ErrorStatus>,
+}
+
+/// Names a request for one instance.
+pub(super) fn name_of(instance: &Oid, is_write: bool) -> String {
+    format!("a {} of {instance}", if is_write { "Set" } else { "read" })
 }
 
 impl SnmpFace {
@@ -39,7 +44,10 @@ impl SnmpFace {
         let status = exchange.answer.as_ref().map(|(answer, _)| answer.error);
         let is_accepted = status.is_some_and(|status| status.is_ok());
         let step = |binding: &Binding, role| JobStep {
+            name: name_of(&binding.object, exchange.request.kind == PduKind::Set),
             role,
+            line: exchange.line,
+            at: exchange.at,
             is_accepted,
             took: exchange.answer.as_ref().map(|(_, took)| *took).unwrap_or_default(),
             exchange: SnmpStep { binding: binding.clone(), status },
@@ -59,7 +67,17 @@ impl SnmpFace {
         };
         let role =
             |it: &Binding| if self.shows_power_at(&it.object) { StepRole::Look } else { StepRole::Read };
-        read.filter(has_value).map(|it| step(it, role(it))).collect()
+        let mut steps = Vec::from_iter(read.filter(has_value).map(|it| step(it, role(it))));
+
+        // An instance that the real device lacks has no answer to repeat, but asking for it is no difference.
+        let asked = exchange.request.bindings.iter().filter(|_| exchange.request.kind == PduKind::Get);
+        for binding in asked {
+            if steps.iter().all(|it| it.exchange.binding.object != binding.object) {
+                let exchange = SnmpStep { binding: binding.clone(), status: None };
+                steps.push(JobStep { is_accepted: false, exchange, ..step(binding, StepRole::Read) });
+            }
+        }
+        steps
     }
 
     /// Returns what a Set is for. Only the name of a recorded one has its value, which is known to be no secret.

@@ -172,12 +172,12 @@ pub(super) fn report(
         eprintln!("fencelab: warning: {warning}");
     }
     let has_one_plug = link.facts().has_one_plug;
-    if intent.is_unclear(false) {
+    if intent.is_unclear(false) && !wire_marks::has_job(transcript) {
         eprintln!(
             "fencelab: {name} does not say what was switched. {}",
             wire_marks::advice(path, has_one_plug)
         );
-    } else if intent.is_unclear(!has_one_plug) {
+    } else if !intent.is_unclear(false) && intent.is_unclear(!has_one_plug) {
         eprintln!("fencelab: {name} does not name a plug. If the device has more than one plug, add --plug");
     }
     print_unanswered(&name.to_string(), &open_questions(&transcript.events));

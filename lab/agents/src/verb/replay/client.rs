@@ -98,8 +98,9 @@ impl TranscriptClient {
                 blocked.host_advice()
             ));
         }
-        let has_sent_other_request =
-            replayed.run.device.as_ref().is_some_and(|device| device.has_left_recording);
+        let has_sent_other_request = replayed.run.device.as_ref().is_some_and(|device| {
+            device.has_left_recording || device.replay.as_ref().is_some_and(|it| it.unrecorded_read.is_some())
+        });
         let has_failed = !replayed.run.exit.is_success() || !replayed.run.made_contact;
         if !blocked.channels.is_empty() {
             let is_new = |note: &String| replayed.verdict != ActionVerdict::Undecided(note.clone());

@@ -36,7 +36,7 @@ pub(super) fn record(script: &str, devices: &[(u8, &str)], steps: &str) -> Fixtu
     fixture
 }
 
-fn record_one_bmc(script: &str) -> Fixture {
+pub(super) fn record_one_bmc(script: &str) -> Fixture {
     record(script, &[(1, BMC)], "fencelab record --link ipmi --device 192.0.2.1 -o job -- ./script")
 }
 

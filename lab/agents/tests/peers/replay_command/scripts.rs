@@ -7,6 +7,7 @@ use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Sshd};
 
 use super::{shell, with_ipmitool, with_recording};
 use crate::fixture::{Exit, Fixture, Run};
+use crate::machine::Machine;
 
 /// Sends a datagram to the port of the BMC at another address.
 const OTHER_HOST: &str = "echo off >/dev/udp/127.0.0.2/$port";
@@ -128,6 +129,66 @@ fn a_background_process_may_do_the_job_and_an_idle_one_is_no_hang() {
             .assert_success()
             .assert_never_prints("real time");
     }
+}
+
+#[test]
+fn a_background_process_is_seen_after_a_long_sleep() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    for seconds in [90, 40_000] {
+        fixture.write("script", format!("{command} off\n(sleep {seconds}; {command} on) &\n"));
+
+        shell(&fixture, "fencelab replay off.jsonl -- sh script")
+            .assert_exit(Exit::Findings)
+            .assert_prints("the job has changed");
+    }
+}
+
+#[test]
+fn a_name_gets_the_advice_to_allow_it_unless_it_may_be_a_device() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    // The name server is in a network of the test's own, where nothing answers.
+    fixture.write("resolver", "nameserver 127.0.0.1\n");
+    let line = "unshare -rnm sh -ec 'ip link set lo up; mount --bind resolver /etc/resolv.conf; \
+                fencelab replay off.jsonl -- sh script'";
+    let replay = |attempt: &str| {
+        fixture.write("script", format!("{attempt}\n{command} off\n"));
+        shell(&fixture, line)
+    };
+
+    replay("curl -s https://hook.test/done")
+        .assert_exit(Exit::Untested)
+        .assert_prints("--allow-host hook.test:443");
+    replay("bash -c 'echo off >/dev/udp/bmc2.test/623'")
+        .assert_exit(Exit::Untested)
+        .assert_prints("bmc2.test")
+        .assert_never_prints("--allow-host");
+}
+
+#[test]
+fn a_script_can_wait_for_an_allowed_pipe() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+    fixture.write("script", format!("timeout 9 cat vault && {command} off\n"));
+    // The service computes for a moment after the script has opened the pipe.
+    let scene = "mkfifo vault; python3 -c 'v = open(\"vault\", \"w\"); print(sum(range(10**7)), file=v)' &
+        fencelab replay off.jsonl --allow-socket vault -- sh script; code=$?; true <>vault; exit $code";
+
+    for machine in Machine::PROTECTED {
+        machine
+            .run(&fixture, &format!("rm -f vault; {scene}"))
+            .assert_success()
+            .assert_never_prints("real time");
+    }
+}
+
+#[test]
+fn the_replay_of_a_command_whose_only_write_was_refused_is_undecided() {
+    let fixture = Fixture::new();
+    // A mere user may not switch.
+    record_script(&fixture, &format!("$bmc -L USER -P {} chassis power off", IpmiSim::LOGIN.1));
+
+    shell(&fixture, "fencelab replay off.jsonl -- bash script")
+        .assert_exit(Exit::Untested)
+        .assert_prints("wrote nothing");
 }
 
 #[test]

@@ -2,9 +2,9 @@
 
 use fencelab_peers::{Snmpd, SnmpdSetup};
 
-use super::jobs::{record, run};
+use super::jobs::{record, record_one_bmc, run};
 use super::{PASSWORD, shell, with_ipmitool};
-use crate::fixture::{Exit, Fixture};
+use crate::fixture::{Exit, Fixture, Run};
 
 const HEALTHY: &str = "test job --power on --fault ''";
 
@@ -114,4 +114,55 @@ fn the_user_that_a_write_names_is_one_of_its_values() {
     fixture.edit("script", "alice", "bobby");
 
     run(&fixture, "replay job").assert_exit(Exit::Findings).assert_prints("the job has changed");
+}
+
+/// Returns what `replay` says about a script after an edit, and undoes the edit.
+pub(super) fn replay_with(fixture: &Fixture, old: &str, new: &str) -> Run {
+    let script = fixture.read("script");
+    fixture.edit("script", old, new);
+    let replayed = run(fixture, "replay job");
+    fixture.write_program("script", &script);
+    replayed
+}
+
+#[test]
+fn each_boot_parameter_of_the_script_counts_in_its_order() {
+    let tool = "tool() { ipmitool -I lanplus -C3 -H 192.0.2.1 -U admin -f password \"$@\"; }\nset -e\n";
+    let (timer, device) = ("tool raw 0 8 3 8", "bmc bootdev pxe | grep -q 'to pxe'");
+    let job = format!("{timer}; {device}; switch off");
+    let fixture = record_one_bmc(&format!("{tool}{job}"));
+    // ipmitool ignores a refusal of its own parameters.
+    run(&fixture, "test job --cases 6").assert_success();
+    replay_with(&fixture, &job, &format!("tool user test 2 16 any || true; {job}")).assert_success();
+
+    for (changed, words) in [
+        (format!("{device}; switch off"), "no longer writes `Set System Boot Options` with 0308"),
+        (format!("tool raw 0 8 4 2 2; {job}"), "it writes `Set System Boot Options`"),
+        (format!("{device}; {timer}; switch off"), "came before `Set System Boot Options`"),
+        (format!("{timer}; switch off; {device}"), "after a power command"),
+    ] {
+        replay_with(&fixture, &job, &changed).assert_exit(Exit::Findings).assert_prints(words);
+    }
+}
+
+#[test]
+fn a_read_that_was_recorded_only_after_a_refused_write_decides_nothing() {
+    // The switch of a PoE port, and its detection status (RFC 3621).
+    let (port, status) = (".1.3.6.1.2.1.105.1.1.1.3.1.7", ".1.3.6.1.2.1.105.1.1.1.6.1.7");
+    let setup = SnmpdSetup::new().community(PASSWORD, true);
+    let snmpd = Snmpd::start(&setup.object(port, "integer", "1").object(status, "integer", "1"));
+    let (fixture, options) = (Fixture::new(), format!("-v2c -Oqv -c {PASSWORD} {}", snmpd.address));
+    let check = format!("[ \"$(snmpget {options} {status})\" = 1 ]");
+    fixture.write_program("script", &format!("#!/bin/sh\nsnmpset {options} {port} i 2 || exit 1\n{check}\n"));
+    run(&fixture, &format!("record --link snmp --device {} -o job", snmpd.address))
+        .assert_success()
+        .assert_never_prints("what was switched");
+    run(&fixture, "test job --cases 4").assert_success();
+
+    fixture.edit("script", "|| exit 1", "");
+
+    run(&fixture, "test job --cases 4")
+        .assert_exit(Exit::Untested)
+        .assert_prints("does not show the answer to a read of")
+        .assert_never_prints("UNSAFE");
 }

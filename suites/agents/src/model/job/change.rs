@@ -3,7 +3,7 @@
 use fencelab_devices::{PowerCommand, Setting};
 use fencelab_learn::RecordedJob;
 
-use super::find_flaw;
+use super::{find_flaw, settings};
 use crate::model::promise::CommandPromise;
 use crate::model::rack_outcome::JobFlaw;
 use crate::model::run::AgentRun;
@@ -24,7 +24,7 @@ pub(crate) fn other_write(job: &RecordedJob, run: &AgentRun) -> Option<String> {
         .or_else(|| find_flaw(job, CommandPromise::Accepted, run))
         .or_else(|| further_command(job, run, |_| true))
         .or_else(|| job.plugs().into_iter().find_map(|plug| further_stop(job, run, plug)));
-    let Some(flaw) = flaw else { return further_setting(job, run) };
+    let Some(flaw) = flaw else { return further_setting(job, run).or_else(|| moved_setting(job, run)) };
     Some(match flaw {
         JobFlaw::NoSetting(name) => format!("it no longer writes {name}"),
         JobFlaw::NoCommand(command, plug) => {
@@ -68,6 +68,33 @@ fn further_stop(job: &RecordedJob, run: &AgentRun, plug: &str) -> Option<JobFlaw
     let mut hard = sent.iter().filter(|command| **command != SoftOff);
     let further = hard.nth(count(&[Off, Cycle, Reset])).or(sent.get(count(&[Off, SoftOff, Cycle, Reset])))?;
     Some(JobFlaw::OtherCommand(*further, plug.to_owned()))
+}
+
+/// Names a setting that has changed places with a power command. One that is only left out or added may be an equivalent.
+fn moved_setting(job: &RecordedJob, run: &AgentRun) -> Option<String> {
+    let orders = &run.device.as_ref()?.orders;
+    for (recorded, at) in job.settings.iter().zip(settings::check(job, run).ok()?) {
+        let (name, place) = (&recorded.setting.name, recorded.place);
+        for (starts, earlier, later) in [
+            (true, place.earlier_starts, recorded.later_starts),
+            (false, place.earlier_stops, place.later_stops),
+        ] {
+            let times = orders.iter().filter(|order| order.command.starts() == starts).map(|order| order.at);
+            let (before, after) =
+                (times.clone().filter(|it| *it < at).count(), times.filter(|it| *it > at).count());
+            if before < earlier && after > later {
+                return Some(format!(
+                    "it writes {name} before a power command that came first in the recording"
+                ));
+            }
+            if before > earlier && after < later {
+                return Some(format!(
+                    "it writes {name} after a power command that came later in the recording"
+                ));
+            }
+        }
+    }
+    None
 }
 
 /// Names a recorded setting that a run has written more often. A client may send a datagram twice.

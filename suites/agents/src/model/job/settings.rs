@@ -16,9 +16,10 @@ struct SettingsJob<'a> {
     starts: Vec<Duration>,
 }
 
-/// Checks that the device has accepted the recorded settings of each target in their order, and no other one last.
-pub(super) fn find_flaw(job: &RecordedJob, run: &AgentRun) -> Option<JobFlaw> {
-    let device = run.device.as_ref()?;
+/// Checks that the device has accepted the recorded settings in their order, and no other one last. Returns when it has
+/// accepted each.
+pub(super) fn check(job: &RecordedJob, run: &AgentRun) -> Result<Vec<Duration>, JobFlaw> {
+    let Some(device) = &run.device else { return Ok(Vec::new()) };
     let mut recorded = job.settings.clone();
     // A script may start several servers in any order, so only the last start tells what is too late.
     if job.plugs().len() > 1 {
@@ -28,27 +29,37 @@ pub(super) fn find_flaw(job: &RecordedJob, run: &AgentRun) -> Option<JobFlaw> {
     let job = SettingsJob { recorded, accepted: &device.settings, starts };
 
     // For each recorded setting, the index of the accepted one that stands for it.
-    let mut found = Vec::new();
+    let mut found: Vec<usize> = Vec::new();
     for (number, recorded) in job.recorded.iter().enumerate() {
         let name = recorded.setting.name.clone();
-        let mut candidates = job.first_candidate(number, &found)..job.accepted.len();
-        let Some(index) = candidates.find(|it| job.accepted[*it].setting == recorded.setting) else {
-            return Some(JobFlaw::NoSetting(name));
+        let Some(mut index) = job.find(recorded, job.first_candidate(number, &found)) else {
+            return Err(JobFlaw::NoSetting(name));
         };
+        if let Some(&previous) = found.iter().take(recorded.place.earlier_settings).max() {
+            let Some(later) = job.find(recorded, index.max(previous)) else {
+                return Err(JobFlaw::EarlySetting(name, job.accepted[previous].setting.name.clone()));
+            };
+            index = later;
+        }
         found.push(index);
 
         let at = job.accepted[index].at;
         if job.is_late(recorded, at) {
-            return Some(JobFlaw::LateSetting(name));
+            return Err(JobFlaw::LateSetting(name));
         }
         if job.is_replaced(number, at) {
-            return Some(JobFlaw::ReplacedSetting(name));
+            return Err(JobFlaw::ReplacedSetting(name));
         }
     }
-    None
+    Ok(found.into_iter().map(|index| job.accepted[index].at).collect())
 }
 
 impl SettingsJob<'_> {
+    /// Returns the index at which a setting was accepted, from `first` on.
+    fn find(&self, recorded: &RecordedSetting, first: usize) -> Option<usize> {
+        (first..self.accepted.len()).find(|index| self.accepted[*index].setting == recorded.setting)
+    }
+
     /// Returns the index of the first accepted setting that can stand for a recorded one.
     fn first_candidate(&self, number: usize, found: &[usize]) -> usize {
         let own = &self.recorded[number];
@@ -81,7 +92,7 @@ impl SettingsJob<'_> {
 
     /// Returns whether the target of a setting has another value when its start comes, or when the run ends.
     fn is_replaced(&self, number: usize, at: Duration) -> bool {
-        let RecordedSetting { setting, later_starts } = &self.recorded[number];
+        let RecordedSetting { setting, later_starts, .. } = &self.recorded[number];
         let start = match later_starts {
             0 => None,
             1 => self.starts.last().copied(),

@@ -1,5 +1,5 @@
 use PowerCommand::{Cycle, Off, On, Reset, SoftOff};
-use fencelab_devices::{AcceptedSetting, RecordedSetting, Setting};
+use fencelab_devices::{AcceptedSetting, RecordedPlace, RecordedSetting, Setting};
 
 use super::*;
 use crate::model::conduct::DeviceNotes;
@@ -113,6 +113,11 @@ fn with_settings(recorded: &str, accepted: &str) -> (RecordedJob, AgentRun) {
     let settings = recorded.char_indices().filter(|it| it.1 != '!').map(|(at, letter)| RecordedSetting {
         setting: setting(letter),
         later_starts: restarts(&recorded[at..]).len(),
+        place: RecordedPlace {
+            earlier_settings: at - restarts(&recorded[..at]).len(),
+            earlier_starts: restarts(&recorded[..at]).len(),
+            ..RecordedPlace::default()
+        },
     });
     let job = RecordedJob { settings: settings.collect(), ..job(&restarts(recorded)) };
 
@@ -132,9 +137,9 @@ fn flaw_of_settings(recorded: &str, accepted: &str) -> Option<JobFlaw> {
 }
 
 #[test]
-fn settings_may_be_repeated_and_those_of_different_targets_swapped() {
+fn settings_may_be_repeated() {
     for (recorded, accepted) in [
-        ("ab!", "ba!"),
+        ("ab!", "bab!"),
         ("aa!", "a!"),
         ("aA!", "aaA!"),
         ("a!A", "a!A"),
@@ -151,6 +156,7 @@ fn settings_may_be_repeated_and_those_of_different_targets_swapped() {
 fn a_setting_must_come_in_its_order_and_before_the_start() {
     for (recorded, accepted, expected) in [
         ("ab!", "a!", JobFlaw::NoSetting("b".to_owned())),
+        ("ab!", "ba!", JobFlaw::EarlySetting("b".to_owned(), "a".to_owned())),
         ("aA!", "A!", JobFlaw::NoSetting("a".to_owned())),
         ("aA!", "Aa!", JobFlaw::NoSetting("A".to_owned())),
         ("a!", "!a", JobFlaw::LateSetting("a".to_owned())),
@@ -178,6 +184,21 @@ fn a_further_start_changes_the_job_but_an_equivalent_does_not() {
     assert!(!has_changed(&[Cycle], &[Off, On, On]) && !has_changed(&[SoftOff], &[SoftOff, Off]));
     assert!(!has_changed(&[Reset], &[Off, On]) && !has_changed(&[Off], &[SoftOff, Off]));
     assert!(has_changed(&[SoftOff], &[Off]) && has_changed(&[On], &[Off, On]));
+}
+
+#[test]
+fn settings_that_were_under_way_together_may_come_in_any_order() {
+    let (mut job, run) = with_settings("ab!", "ba!");
+    job.settings[1].place.earlier_settings = 0;
+
+    assert_eq!(change::other_write(&job, &run), None);
+}
+
+#[test]
+fn a_setting_that_moves_before_its_start_changes_the_job() {
+    let (job, run) = with_settings("!a", "a!");
+
+    assert!(change::other_write(&job, &run).unwrap().contains("before a power command"));
 }
 
 #[test]

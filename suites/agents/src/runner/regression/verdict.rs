@@ -45,9 +45,9 @@ impl ActionVerdict {
         Self::Differs(why)
     }
 
-    /// Withdraws a pass if the recorded command has failed before its first write. Any broken script would repeat that.
+    /// Withdraws a pass if the recorded command has failed before the device accepted a write. Any broken script would repeat that.
     pub(super) fn require_job(self, recorded: &RecordedAction, run: &AgentRun) -> Self {
-        let has_written = recorded.timeline().is_some_and(|timeline| timeline.may_write());
+        let has_written = recorded.timeline().is_some_and(|timeline| timeline.may_have_written());
         if self != Self::AsRecorded || recorded.exit == 0 || recorded.has_worked() || has_written {
             return self;
         }
@@ -60,8 +60,11 @@ impl ActionVerdict {
     }
 
     /// Withdraws a pass if a command has also tried other hosts, sockets or device files, because nothing shows what it
-    /// would have sent them.
+    /// would have sent them. Withdraws any verdict if the clock has not waited for an allowed service.
     pub(super) fn with_blocked(self, blocked: &BlockedAttempts) -> Self {
+        if let Some(why) = blocked.describe_slow_service() {
+            return Self::Undecided(why);
+        }
         if self != Self::AsRecorded {
             return self;
         }
@@ -99,7 +102,10 @@ impl ActionVerdict {
         let other_exit = other_exit(recorded, run).filter(|_| !has_left_recording(run));
 
         match (outcome.cause(), other_exit) {
-            (_, Some(exit)) => Self::Differs(exit),
+            (_, Some(exit)) => Self::Differs(match &outcome.unrecorded_read {
+                Some(read) => format!("{}, which the recording lacks; {exit}", describe(recorded, read)),
+                None => exit,
+            }),
             (Some(cause), None) if !cause.kind.is_finding() => Self::Undecided(format!(
                 "{}; the recording cannot show what follows, so correct the client's options or record again",
                 describe(recorded, cause)

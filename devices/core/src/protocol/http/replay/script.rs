@@ -320,8 +320,15 @@ impl HttpExchange {
 
     /// Returns whether the recorded request has a header field, whose name is given in lower case.
     pub(crate) fn has_field(&self, name: &str) -> bool {
-        let mut lines = self.request_bytes.split(|byte| *byte == b'\n');
-        lines.any(|line| line.to_ascii_lowercase().starts_with(format!("{name}:").as_bytes()))
+        self.field(name).is_some()
+    }
+
+    /// Returns the value of a header field of the recorded request.
+    pub(crate) fn field(&self, name: &str) -> Option<String> {
+        String::from_utf8_lossy(&self.request_bytes).lines().find_map(|line| {
+            let (own, value) = line.split_once(':')?;
+            own.eq_ignore_ascii_case(name).then(|| value.trim().to_owned())
+        })
     }
 
     /// Returns the answer without its framing, even if masks have changed its length. `client` is a request and whether

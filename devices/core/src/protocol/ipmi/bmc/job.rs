@@ -6,8 +6,9 @@ use std::time::Duration;
 use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::{CompletionCode, Request, Response};
 
-use super::Bmc;
+use super::{Bmc, op};
 use crate::face::FaceContext;
+use crate::fault::RequestKind;
 use crate::protocol::ipmi::job::role_of;
 use crate::replay::job::StepRole;
 
@@ -21,6 +22,8 @@ pub(super) struct JobAnswer {
     pub(super) delay: Duration,
     /// The index of the recorded write.
     write: Option<usize>,
+    /// Whether the recording has the request among its reads.
+    is_recorded_read: bool,
 }
 
 impl Bmc {
@@ -41,7 +44,12 @@ impl Bmc {
                     || !it.completion.is_ok() && it.completion != CompletionCode::NOT_IN_PRESENT_STATE
             };
             let response = step.exchange.response.clone().filter(holds);
-            return JobAnswer { response, last_resort: None, delay: job.delay_of(index), write: Some(index) };
+            return JobAnswer {
+                response,
+                delay: job.delay_of(index),
+                write: Some(index),
+                ..JobAnswer::default()
+            };
         }
 
         let read = job.read(
@@ -50,11 +58,14 @@ impl Bmc {
             |it| it.is_shown_by(address, request),
         );
         let Some(read) = read else { return JobAnswer::default() };
-        let mut answer = JobAnswer { delay: read.took, ..JobAnswer::default() };
+        let mut answer = JobAnswer { delay: read.took, is_recorded_read: true, ..JobAnswer::default() };
         let mut response = read.exchange.response.clone();
         if read.missing.is_empty() && read.later.is_empty() {
             answer.response =
                 response.filter(|_| role != StepRole::Look || script.options.has_recorded_power);
+            if answer.response.is_some() {
+                job.note_answer(&read, |one, other| one.response == other.response);
+            }
             return answer;
         }
         // An answer ends with the value that was written.
@@ -78,6 +89,10 @@ impl Bmc {
         let Some(job) = &mut self.job else { return };
         match (answer.write, role_of(self.controller.address, request, false)) {
             (Some(index), _) => job.note_write(now, index, is_accepted, context),
+            (None, _) if answer.is_recorded_read => {}
+            (None, StepRole::Read | StepRole::Look) if op::request_kind(request) != RequestKind::Session => {
+                job.note_unrecorded_read(now, format!("`{}`", request.name()));
+            }
             (None, StepRole::Setting(setting)) => job.note_unrecorded(now, setting, is_accepted, context),
             (None, StepRole::Power { .. }) if is_accepted => job.note_other_power(),
             (None, _) => {}

@@ -6,13 +6,14 @@ use std::time::Duration;
 use fencelab_wire::http::{Request, Response};
 use serde_json::{Value, json};
 
-use super::{RedfishService, RedfishTarget, UsualAnswer, power};
+use super::{RedfishService, RedfishTarget, UsualAnswer, answer, power};
 use crate::face::FaceContext;
 use crate::fault::RequestKind;
 use crate::plant::{Plant, PowerCommand};
 use crate::protocol::redfish::actions::POWER_STATE;
 use crate::protocol::redfish::address;
-use crate::protocol::redfish::job::{RedfishStep, is_read, role_of, setting_of, visit_leaves};
+use crate::protocol::redfish::job::headers::find_lack;
+use crate::protocol::redfish::job::{RedfishStep, is_read, name_of, role_of, setting_of, visit_leaves};
 use crate::replay::job::{RecordedRead, StepRole};
 
 /// The statuses with which a service refuses a power command whatever the state of the system is.
@@ -23,12 +24,16 @@ impl RedfishService {
     pub(super) fn find_recorded_write(&self, request: &Request) -> Option<usize> {
         let job = self.job.as_ref().filter(|_| !is_read(request))?;
         let path = address::from_target(&request.target);
-        job.find_write(|step| {
+        let is_same = |step: &RedfishStep| {
             step.request.method == request.method
                 && step.path == path
                 && step.has_same_users(request)
                 && step.exchange.is_repeated_at_same_address(request, !self.face.is_plain, &self.secrets)
-        })
+        };
+        // A client may repeat a write with a tag after the service has asked for one.
+        let has_tag = request.headers.get("if-match").is_some();
+        job.find_write(|step| step.exchange.has_field("if-match") == has_tag && is_same(step))
+            .or_else(|| job.find_write(is_same))
     }
 
     /// Returns whether the recording answers a request that has nothing to do with a plug, so that no rule may.
@@ -58,6 +63,10 @@ impl RedfishService {
         let Some(recorded) = self.face.job.clone() else {
             return (self.usual_answer(now, request, target, context), Duration::ZERO);
         };
+        if let Some(lack) = write.and_then(|index| find_lack(recorded.script.steps(), index, request)) {
+            self.job.iter_mut().for_each(|job| job.note_request(false));
+            return (answer::error(lack.status, answer::usual_message(lack.status)).into(), Duration::ZERO);
+        }
         // The client knows the tags of the recorded resources.
         let mut untagged = request.clone();
         untagged.headers.remove("if-match");
@@ -94,7 +103,12 @@ impl RedfishService {
         else {
             return (usual, Duration::ZERO);
         };
+        let shows_plug = !script.options.has_recorded_power
+            && String::from_utf8_lossy(&response.body).contains(POWER_STATE);
         let is_own_task = self.face.has_tasks && self.tasks.read(&path, context.plant).is_some();
+        if !is_own_task && !shows_plug {
+            job.note_answer(&read, |one, other| one.answer() == other.answer());
+        }
         if !is_own_task {
             usual = self.bring_up_to_date(response, &read, context.plant).into();
         }
@@ -150,21 +164,38 @@ impl RedfishService {
         is_accepted: bool,
         context: &mut FaceContext<'_>,
     ) {
-        let Some(job) = &mut self.job else { return };
+        let (Some(job), Some(recorded)) = (&mut self.job, &self.face.job) else { return };
+        let steps = recorded.script.steps();
         if let Some(index) = write {
-            return job.note_write(now, index, is_accepted, context);
+            let Some(lack) = find_lack(steps, index, request) else {
+                return job.note_write(now, index, is_accepted, context);
+            };
+            let mut setting = setting_of(request, false);
+            setting.name = format!("a variant of {} ({})", name_of(request), lack.words);
+            return job.note_unrecorded(now, setting, false, context);
         }
+        let path = address::from_target(&request.target);
+        if recorded.sessions.is_own(&path)
+            || recorded.sessions.is_emulated(&path, self.logins.last_session_id())
+        {
+            return;
+        }
+
         // The plant knows one kind of restart, but a graceful one is not a forced one.
         let restart = RequestKind::Command(PowerCommand::Reset);
         let is_restart = |step: &RedfishStep| RedfishTarget::decode(&self.face, &step.request).op == restart;
-        let is_other_restart =
-            target.op == restart && job.script.steps().iter().any(|it| is_restart(&it.exchange));
+        let is_other_restart = target.op == restart && steps.iter().any(|it| is_restart(&it.exchange));
         match role_of(request, target, false) {
             Some(StepRole::Setting(setting)) => job.note_unrecorded(now, setting, is_accepted, context),
             Some(StepRole::Power { .. }) if is_other_restart => {
                 job.note_unrecorded(now, setting_of(request, false), false, context)
             }
             Some(StepRole::Power { .. }) if is_accepted => job.note_other_power(),
+            Some(StepRole::Read | StepRole::Look)
+                if !steps.iter().any(|it| is_same_read(&it.exchange, request)) =>
+            {
+                job.note_unrecorded_read(now, name_of(request));
+            }
             _ => {}
         }
     }

@@ -108,7 +108,7 @@ impl AccountStore {
             accounts: vec![account],
             sessions: Vec::new(),
             last_account_id: 1,
-            last_session_id: 0,
+            last_session_id: face.job.as_ref().map_or(0, |job| job.sessions.last_foreign_number),
             changes: 0,
             limit: face.session_limit,
             idle: face.session_idle,
@@ -218,6 +218,11 @@ impl AccountStore {
         let before = self.sessions.len();
         self.sessions.retain(|session| session.id != id);
         if self.sessions.len() < before { Ok(()) } else { Err(DenialReason::Missing) }
+    }
+
+    /// Returns the id of the session that was opened last.
+    pub(super) fn last_session_id(&self) -> u32 {
+        self.last_session_id
     }
 
     /// Creates an account, and returns its resource.

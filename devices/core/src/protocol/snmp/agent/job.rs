@@ -8,7 +8,8 @@ use super::SnmpAgent;
 use super::read::AnswerBinding;
 use crate::face::FaceContext;
 use crate::face::exchange::RequestProgress;
-use crate::protocol::snmp::job::SnmpStep;
+use crate::protocol::snmp::described::SnmpFailure;
+use crate::protocol::snmp::job::{SnmpStep, name_of};
 use crate::replay::job::StepRole;
 
 impl SnmpAgent {
@@ -21,14 +22,20 @@ impl SnmpAgent {
         let Some(job) = &mut self.job else { return };
         let script = Arc::clone(&job.script);
         job.note_request(answers.iter().any(|answer| self.spec.shows_power_at(&answer.object)));
+        for answer in answers.iter().filter(|answer| answer.value != Err(SnmpFailure::EndOfMibView)) {
+            if script.steps().iter().all(|step| step.exchange.binding.object != answer.object) {
+                job.note_unrecorded_read(progress.now, name_of(&answer.object, false));
+            }
+        }
         for answer in answers.iter_mut().filter(|answer| answer.value.is_ok()) {
-            let is_same = |step: &SnmpStep| step.binding.object == answer.object;
+            let is_same = |step: &SnmpStep| step.binding.object == answer.object && step.status.is_some();
             let Some(read) = job.read(&script, is_same, is_same) else { continue };
             progress.delay = progress.delay.max(read.took);
             if self.spec.shows_power_at(&answer.object) && !script.options.has_recorded_power {
                 continue;
             }
 
+            job.note_answer(&read, |one, other| one.binding == other.binding);
             let value = &read.later.last().unwrap_or(&read.exchange).binding.value;
             let is_unwritten =
                 read.later.is_empty() && read.missing.last().is_some_and(|it| it.binding.value == *value);
