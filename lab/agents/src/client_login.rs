@@ -2,6 +2,7 @@
 //! `replay` looks there again.
 
 mod files;
+mod likely;
 mod options;
 mod scripts;
 mod tool_call;
@@ -14,6 +15,7 @@ use fencelab_transcript::LinkInfo;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::files::named_files;
+pub(crate) use self::likely::likely_logins;
 pub(crate) use self::options::{bmc_key, in_options, tool_passwords};
 pub(crate) use self::scripts::CommandScripts;
 pub(crate) use self::tool_call::ToolLogin;

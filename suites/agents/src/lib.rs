@@ -21,7 +21,7 @@ pub use execution::admission::{TRUST_VARIABLE, advice as restriction_advice, tru
 pub use execution::agent_runner::{AgentJob, AgentRunner};
 pub use execution::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use execution::stop::StopHandle;
-pub use execution::tested_command::{DeviceVisit, HealthyRun, TestedCommand};
+pub use execution::tested_command::{CopiesRun, CopyVisit, DeviceVisit, HealthyRun, TestedCommand};
 pub use execution::tested_device::TestedDevice;
 pub use fencelab_exec::sandbox::agents::advice as network_advice;
 pub use model::agent::{Agent, AgentChoice};

@@ -121,6 +121,9 @@ pub struct DeviceNote {
     /// What was really tested, if `id` is only its model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardware: Option<HardwareRun>,
+    /// The hosts at which a command has met a copy of it. A stored report has them in its verdict.
+    #[serde(skip)]
+    pub copies: Vec<String>,
 }
 
 /// A group of findings that need the same fix.

@@ -106,8 +106,12 @@ pub fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> ReportCell {
 
 /// Returns a report that lists the sample's device.
 pub fn report() -> Report {
-    let note =
-        DeviceNote { id: String::from("acme/pdu"), provenance: String::from("described"), hardware: None };
+    let note = DeviceNote {
+        id: String::from("acme/pdu"),
+        provenance: String::from("described"),
+        hardware: None,
+        copies: Vec::new(),
+    };
     Report {
         seed: 1,
         case_limit: Some(200),

@@ -1,7 +1,8 @@
 //! A library for `LD_PRELOAD` that does the work of a network namespace and of mounts where those are missing. It leads
 //! the address of a device to the socket that stands for the device, and starts a wrapper in place of a program. It
 //! also [repeats](restart) the calls that a signal has interrupted only because of the filter, and spares the filter
-//! the [reads of ordinary files](reads). And it reports the ports of [failed lookups](lookups).
+//! the [reads of ordinary files](reads). It reports the ports of [failed lookups](lookups), and on request the
+//! [logins] of tools.
 //!
 //! The library protects nothing. The sandbox's filter stops a program that ignores it.
 //!
@@ -31,6 +32,8 @@ unsafe extern "C" {
 
 #[macro_use]
 mod original;
+#[path = "redirect/logins.rs"]
+mod logins;
 #[path = "redirect/lookups.rs"]
 mod lookups;
 #[path = "redirect/reads.rs"]
@@ -52,6 +55,7 @@ unsafe extern "C" fn start(_: c_int, arguments: Strings, variables: Strings) {
     unsafe {
         REDIRECTS.store(getenv(c"FENCELAB_REDIRECTS".as_ptr()), Relaxed);
         reads::REPLACED_NAMES.store(getenv(c"FENCELAB_REPLACED".as_ptr()), Relaxed);
+        logins::note_start(arguments, variables);
         if let Some(wrapper) = find_wrapper(text(getenv(c"FENCELAB_WRAPPERS".as_ptr()))) {
             original!(c"execve"(wrapper.as_ptr() => *const u8, arguments => Strings, variables => Strings) -> c_int);
         }

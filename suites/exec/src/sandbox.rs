@@ -17,6 +17,7 @@ mod namespaced;
 mod plan;
 mod reach;
 pub(crate) mod secrets;
+mod tool_calls;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -40,6 +41,7 @@ pub use self::layout::SandboxLayout;
 use self::namespaced::NamespacedSandbox;
 pub(crate) use self::namespaced::any_block_device;
 pub use self::reach::{FileReach, FixedDevice, HostWatch, NetworkReach, OpenHost, Reach};
+pub use self::tool_calls::{CallWatch, ToolCall};
 use crate::namespaces::HOW_TO_ALLOW;
 
 /// If this variable is set, the only agent is fencelab's own, which may run on a machine that has no sandbox at all.
@@ -236,6 +238,10 @@ impl Sandbox {
             Protection::None => BlockedAttempts::default(),
         };
         blocked.keep_other_names(&Vec::from_iter(self.reach.devices.iter().filter_map(|it| it.name.clone())));
+        if self.reach.hides_name_service {
+            blocked.channels.remove(Path::new(reach::RESOLVER));
+            blocked.shorten_names();
+        }
         blocked.device_ports.clone_from(&self.reach.device_ports);
         Ok(blocked)
     }

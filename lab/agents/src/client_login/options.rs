@@ -78,6 +78,7 @@ fn ipmi_password(command: &RecordedCommand) -> Option<String> {
     let named = [
         option(&words, IPMITOOL, "-P"),
         option(&words, FREEIPMI, "-p"),
+        option(&words, FREEIPMI, "--password"),
         command.agent_option('p', &["password", "passwd"]),
         in_file,
     ];
@@ -97,16 +98,19 @@ fn first_line(path: String) -> Option<String> {
     Some(std::fs::read_to_string(path).ok()?.lines().next()?.to_owned())
 }
 
-/// Returns the value of an option, as in `-P VALUE` or `-PVALUE`, of a program whose name begins like one of `tools`.
+/// Returns the value of an option, as in `-P VALUE`, `-PVALUE` or `--password=VALUE`, of a program whose name begins like one of `tools`.
 fn option(words: &[&str], tools: &[&str], name: &str) -> Option<String> {
     let is_tool =
         |word: &&str| tools.iter().any(|tool| word.rsplit('/').next().unwrap_or(word).starts_with(tool));
     let arguments = &words[words.iter().position(is_tool)? + 1..];
     let is_letter = name.len() == 2;
-    let at = arguments.iter().position(|word| *word == name || is_letter && word.starts_with(name))?;
+    let has_value =
+        |word: &str| word.strip_prefix(name).is_some_and(|rest| is_letter || rest.starts_with('='));
+    let at = arguments.iter().position(|word| *word == name || has_value(word))?;
     let value = match &arguments[at][name.len()..] {
         "" => arguments.get(at + 1)?,
-        attached => attached,
+        attached if is_letter => attached,
+        assigned => &assigned[1..],
     };
     // The script of a shell may have a variable there.
     let in_variable = value.strip_prefix('$').and_then(|name| variable(name.trim_matches(['{', '}'])));

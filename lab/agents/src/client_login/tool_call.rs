@@ -45,6 +45,13 @@ impl ToolLogin {
         let guesses = values.filter(|value| (1..=IPMI_PASSWORD_BYTES).contains(&value.len()));
         Self { named, kg, guesses: guesses.map(str::to_owned).collect() }
     }
+
+    /// Returns the login with the BMC's key, if that is text.
+    pub(crate) fn into_login(self) -> DeviceLogin {
+        let mut login = self.named;
+        login.0.extend(self.kg.and_then(|key| Some(("kg".to_owned(), String::from_utf8(key).ok()?))));
+        login
+    }
 }
 
 /// Returns the path by which this process finds a file of the tool.

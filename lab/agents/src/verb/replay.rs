@@ -6,6 +6,7 @@ mod command;
 mod endpoint;
 mod files;
 mod folder;
+mod for_copies;
 mod for_test;
 mod launch;
 mod login;
@@ -26,6 +27,7 @@ use fencelab_common::report::publish::ReportOptions;
 use fencelab_exec::testability::refuse_confined;
 
 pub(crate) use self::command::CommandArgs;
+pub(crate) use self::for_copies::CopyCommand;
 pub(crate) use self::for_test::{ChosenRecording, choose_for_test};
 pub(crate) use self::launch::RackClient;
 

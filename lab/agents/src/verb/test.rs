@@ -1,5 +1,6 @@
 //! `fencelab test` and `fencelab hunt`: run the suites on emulated devices, or on a real node.
 
+mod copies;
 mod drafts;
 mod rack;
 mod recording;
@@ -40,8 +41,8 @@ pub struct TestArgs {
     pub(super) devices: Vec<String>,
     /// An emulated device such as hpe/ilo4, or its folder. May be repeated.
     ///
-    /// `fencelab list` shows the devices. By default, each agent is tested on all devices that list it. For a recorded
-    /// command with several devices, name one of its transcripts without `.jsonl`, and only that device gets faults.
+    /// `fencelab list` shows the devices. By default, each agent is tested on all devices that list it. For a command
+    /// with several devices, name one of its hosts, or of its transcripts without `.jsonl`, and only that device gets faults.
     #[arg(long, value_name = "DEVICE")]
     pub(super) device: Vec<String>,
     /// The agent to test: a PATH, a checkout, a NAME, builtin, builtin:NAME, or external (all installed agents). May be repeated.
@@ -134,6 +135,7 @@ Examples:
   fencelab test ./fence_mine apc/rpdu-cli
   fencelab test ./fence_mine apc/rpdu-cli --action off --fault drop@status
   fencelab test ./fence_mine my/pdu --env PYTHONPATH=$PWD/lib --junit report.xml
+  fencelab test dell/idrac9 -- ./restart.sh
   fencelab test off.jsonl -- ./power.sh off
   fencelab test ~/src/fence-agents --changed origin/main
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID

@@ -1,5 +1,6 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
+mod copies;
 mod jobs;
 mod observing;
 mod redfish_jobs;

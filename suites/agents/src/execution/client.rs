@@ -256,12 +256,8 @@ impl ClientRunner<'_> {
                     forward_commands(device, &mut neighbour);
                     neighbour.advance(now);
                     let seen = before.observe_since(self.case, device, &neighbour);
-                    seen.into_run(
-                        device.spec(),
-                        result.clone(),
-                        (started, ended),
-                        is_recorded && index == position,
-                    )
+                    let keeps_dialogue = is_recorded && (index == position || !seen.dialogue.is_empty());
+                    seen.into_run(device.spec(), result.clone(), (started, ended), keeps_dialogue)
                 });
                 others.push(OtherRun { run, tape: handle.take_tape() });
             }

@@ -169,7 +169,7 @@ pub(crate) struct DeviceObservations {
     idle_faults: Vec<Fault>,
     requests: Vec<DeviceRequest>,
     strayed: Vec<DeviceRequest>,
-    dialogue: Vec<fencelab_transcript::TranscriptEvent>,
+    pub(super) dialogue: Vec<fencelab_transcript::TranscriptEvent>,
     notes: DeviceNotes,
 }
 

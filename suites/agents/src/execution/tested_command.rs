@@ -3,6 +3,7 @@
 //! All devices of its rack are served in each run. One of them gets the faults of the case, and the others are healthy.
 //! If that one is a fallback, the first device fails too, because the command would not turn to the fallback otherwise.
 
+mod on_copies;
 mod whole_job;
 
 use std::path::Path;
@@ -11,11 +12,12 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::fault::Fault;
-use fencelab_devices::{DeviceSpec, Power};
+use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_exec::sandbox::BlockedAttempts;
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::redact::Redactor;
 
+pub use self::on_copies::{CopiesRun, CopyVisit};
 use crate::execution::client::{
     ClientCommand, ClientFailure, ClientOutput, ClientRun, ClientRunner, OtherDevices, RunLimit,
     without_password,
@@ -194,6 +196,20 @@ impl TestedCommand {
         fault: Option<&Fault>,
         stop: &StopHandle,
     ) -> Result<ClientRun, RunError> {
+        let add_fault = |position, device: &mut Device| {
+            device.set_faults(Vec::from_iter(fault.filter(|_| position == 0).cloned()));
+        };
+        self.run_prepared(power, self.limit(), stop, &add_fault)
+    }
+
+    /// Runs the command, after `prepare` has got each device with its position.
+    fn run_prepared(
+        &self,
+        power: Power,
+        limit: RunLimit,
+        stop: &StopHandle,
+        prepare: &dyn Fn(usize, &mut Device),
+    ) -> Result<ClientRun, RunError> {
         let processes = ProcessEnvironment::new(false, false).map_err(|error| error.to_string())?;
         let first = &self.devices[0];
         let runner = ClientRunner {
@@ -203,13 +219,16 @@ impl TestedCommand {
             settings: &first.settings,
             credentials: &first.credentials,
             case: &Case::healthy(&first.spec.id, "", Action::Call, "", power),
-            limit: self.limit(),
+            limit,
             followed: None,
             warm: None,
         };
         let mut clock = self.client.settings().real_time.clone().map_or(RunClock::Virtual, RunClock::Real);
         loop {
-            match runner.run(&clock, first.create(power, 1, fault), self.other_devices(0, power)) {
+            let (mut target, mut others) = (first.create(power, 1, None), self.other_devices(0, power));
+            let all = [&mut target].into_iter().chain(&mut others.devices);
+            all.enumerate().for_each(|(position, device)| prepare(position, device));
+            match runner.run(&clock, target, others) {
                 Ok(result) => return Ok(result),
                 Err(ClientFailure::Ungoverned(why)) => clock = RunClock::Real(why.to_string()),
                 Err(ClientFailure::Failed(why)) => return Err(why),
@@ -350,6 +369,11 @@ impl TestedCommand {
     /// Returns the blocked attempts that prevent a pass. Nothing shows what the command would have done otherwise.
     pub(crate) fn blocked_attempts(&self) -> BlockedAttempts {
         lock(&self.blocked).clone()
+    }
+
+    /// Returns the hosts that have got a copy of this built-in device.
+    pub(crate) fn hosts_with_copy_of(&self, id: &str) -> Vec<String> {
+        self.devices.iter().filter(|it| it.is_copy && it.spec.id == id).map(|it| it.name.clone()).collect()
     }
 
     /// Returns the words of the command without their secrets.

@@ -6,9 +6,10 @@ use std::time::Duration;
 use fencelab_base::sync::lock;
 use fencelab_devices::fault::{Fault, FaultArgument};
 use fencelab_devices::replay::JobOptions;
-use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_devices::{Credentials, Device, DeviceSpec, IpmiFace, Power};
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::Transcript;
+use fencelab_wire::ipmi::cipher_suite;
 
 use crate::execution::client::ClientSettings;
 use crate::execution::emulation;
@@ -19,6 +20,9 @@ use crate::model::case::{Action, Case};
 const SHORTEST_ANSWER: Duration = Duration::from_millis(1);
 /// The delay of a plug whose device shows a state such as "PoweringOff". Without one, that state would never mislead.
 const TIME_BETWEEN_STATES: Duration = Duration::from_secs(120);
+
+/// The authentication types of IPMI 1.5 that clients choose: none, MD5 and the plain password (IPMI 2.0, table 13-4).
+const AUTH_TYPES: [u8; 3] = [0, 2, 4];
 
 /// A recorded device, and the emulated one that stands for it.
 #[derive(Debug)]
@@ -37,6 +41,8 @@ pub struct TestedDevice {
     pub is_marked: bool,
     /// Whether a standard says which requests read, so that any other one must be a recorded write.
     pub is_standard: bool,
+    /// Whether it is the copy of a built-in device, whose recording is only a healthy run on that device.
+    pub is_copy: bool,
     /// Whether its answers have the recorded power, because the command switches no known plug on any device.
     pub(super) has_recorded_power: bool,
     /// The facts about the command for this device.
@@ -70,6 +76,7 @@ impl TestedDevice {
             trigger: None,
             is_marked: false,
             is_standard: false,
+            is_copy: false,
             has_recorded_power: false,
             settings,
             credentials,
@@ -97,6 +104,10 @@ impl TestedDevice {
             settings: Some(self.writes.settings.clone()),
         };
         let mut copy = spec.for_recorded_job(&self.recording, &options);
+        if self.is_copy {
+            copy.faces.retain(|face| self.spec.faces.iter().any(|own| own.protocol() == face.protocol()));
+            allow_each_login(&mut copy);
+        }
         let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
         (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);
         for time in [&mut answers.login, &mut answers.status, &mut answers.command, &mut answers.other] {
@@ -127,4 +138,13 @@ impl TestedDevice {
         device.set_faults(Vec::from_iter(fault.cloned()));
         device
     }
+}
+
+/// The ways to log in to a BMC are settings of its site, so a copy has all that a command may use.
+fn allow_each_login(spec: &mut DeviceSpec) {
+    let Some((index, face)) = spec.endpoint::<IpmiFace>() else { return };
+    let mut face = Arc::unwrap_or_clone(face);
+    (face.v15, face.v20) = (true, true);
+    (face.auth_types, face.cipher_suites) = (AUTH_TYPES.into(), cipher_suite::SUPPORTED.into());
+    spec.faces[index] = Arc::new(face);
 }

@@ -109,6 +109,7 @@ impl<'a> ReportBuilder<'a> {
             id: spec.id.clone(),
             provenance: spec.provenance.with_sources(),
             hardware: None,
+            copies: tested_command.map(|command| command.hosts_with_copy_of(&spec.id)).unwrap_or_default(),
         };
         let mut libraries: Vec<_> =
             self.pairs.iter().filter_map(|pair| pair.subject.loaded_library()).collect();

@@ -177,6 +177,9 @@ impl Report {
             conditions.extend(coverage.into_iter().flat_map(untried_parts));
         }
 
+        let note = self.devices.iter().find(|note| note.id == device);
+        conditions.extend(note.and_then(|note| describe_copies(device, &note.copies)));
+
         SafetyVerdict {
             agent: agent.to_owned(),
             device: device.to_owned(),
@@ -262,6 +265,14 @@ const SECOND_PLUG_ADVICE: [&str; 2] = [
     "If you have already done that, fencelab cannot find the plug in the agent's requests. Then switch a second plug by \
      hand, and use --plug to test only the recorded one.",
 ];
+
+fn describe_copies(device: &str, hosts: &[String]) -> Option<String> {
+    const NAMED: usize = 8;
+    let mut names = hosts.get(..NAMED).unwrap_or(hosts).join(", ");
+    names.extend((hosts.len() > NAMED).then(|| format!(" and {} more hosts", hosts.len() - NAMED)));
+    (!hosts.is_empty())
+        .then(|| format!("The built-in {device} stood in for {names}. Your own device may differ."))
+}
 
 fn describe_only_plug(plug: &str) -> String {
     format!(

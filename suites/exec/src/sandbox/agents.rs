@@ -110,8 +110,10 @@ fn is_agents_own_idea(host: &OtherHost) -> bool {
                 name.contains('.') && name.starts_with(char::is_alphabetic) && !name.contains(':');
             is_host_name && !name.starts_with(UNKNOWN_NAME)
         }
-        OtherHost::Pinged(_) | OtherHost::RealDevice(_) | OtherHost::OtherPort(_) | OtherHost::Unknown => {
-            true
-        }
+        OtherHost::Port(..)
+        | OtherHost::Pinged(_)
+        | OtherHost::RealDevice(_)
+        | OtherHost::OtherPort(_)
+        | OtherHost::Unknown => true,
     }
 }

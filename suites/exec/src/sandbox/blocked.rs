@@ -44,6 +44,8 @@ pub struct BlockedAttempts {
 pub enum OtherHost {
     /// It has connected to this address, or has sent a datagram there.
     Address(SocketAddr),
+    /// It has connected to this port of a host whose name the sandbox knows.
+    Port(String, u16),
     /// It has sent a ping to this address.
     Pinged(IpAddr),
     /// It has looked up this name in DNS.
@@ -60,6 +62,7 @@ impl fmt::Display for OtherHost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Address(address) => address.fmt(f),
+            Self::Port(name, port) => write!(f, "{}:{port}", name.escape_debug()),
             Self::Pinged(address) => write!(f, "{address} (by ping)"),
             Self::Name(name) => name.escape_debug().fmt(f),
             Self::RealDevice(port) => write!(
@@ -163,12 +166,30 @@ impl BlockedAttempts {
         if self.hosts.is_empty() {
             return;
         }
-        let own_name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        let domains =
-            search_domains(&fs::read_to_string("/etc/resolv.conf").unwrap_or_default(), own_name.trim());
+        let (own_name, domains) = (own_name(), own_search_domains());
         let known = [own_name.trim(), "localhost"].into_iter().chain(device_names.iter().map(String::as_str));
         remove_known_names(&mut self.hosts, known.map(str::to_owned).collect(), &domains);
     }
+
+    /// Removes the search domain from each name.
+    pub(super) fn shorten_names(&mut self) {
+        for host in &mut self.hosts {
+            let OtherHost::Name(name) = host else { continue };
+            let whole = normal_name(name);
+            let domains = own_search_domains();
+            let short =
+                domains.iter().find_map(|domain| whole.strip_suffix(domain.as_str())?.strip_suffix('.'));
+            short.unwrap_or(&whole).clone_into(name);
+        }
+    }
+}
+
+fn own_name() -> String {
+    fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default()
+}
+
+pub(super) fn own_search_domains() -> Vec<String> {
+    search_domains(&fs::read_to_string("/etc/resolv.conf").unwrap_or_default(), own_name().trim())
 }
 
 fn first_paths(paths: &BTreeSet<PathBuf>) -> Option<String> {

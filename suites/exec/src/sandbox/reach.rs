@@ -9,6 +9,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 
 use super::SandboxLayout;
+use super::blocked::own_search_domains;
 
 /// The file in the folder of a sandbox that may stand for `/etc/hosts`.
 pub(super) const HOSTS_FILE: &str = "hosts";
@@ -17,6 +18,9 @@ pub(super) const AUTHORITY_FILE: &str = "authority.pem";
 /// The device files that lead nowhere, and that every program gets.
 pub(super) const DEVICES: [&str; 6] =
     ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+
+/// The socket through which systemd asks DNS for a program.
+pub(super) const RESOLVER: &str = "/run/systemd/resolve/io.systemd.Resolve";
 
 /// The sockets, and the folders of sockets, through which a program looks up users and hosts, or writes to the system's
 /// log. None of them leads to a device.
@@ -27,7 +31,7 @@ const SYSTEM_SERVICES: [&str; 11] = [
     "/run/systemd/journal/dev-log",
     "/run/systemd/journal/socket",
     "/run/systemd/journal/stdout",
-    "/run/systemd/resolve/io.systemd.Resolve",
+    RESOLVER,
     "/run/systemd/userdb",
     "/run/winbindd",
     "/var/lib/sss/pipes/nss",
@@ -46,6 +50,8 @@ pub struct Reach {
     pub device_ports: BTreeSet<u16>,
     /// The hosts that it may reach anyway.
     pub hosts: Vec<OpenHost>,
+    /// Whether nobody asks real DNS, because any name may be that of a device. Each unknown name is then noted.
+    pub hides_name_service: bool,
     /// Whether the program keeps all Unix sockets and named pipes, as a recorded command does to find its login.
     pub has_all_sockets: bool,
     /// Whether its attempts to use the others are [noted](super::Sandbox::blocked) in namespaces too. That needs a filter,
@@ -201,7 +207,9 @@ impl Reach {
 
     /// Returns the sockets, named pipes and device files that the program may use, by their given and their real paths.
     pub(super) fn allowed_paths(&self) -> BTreeSet<PathBuf> {
-        let services = SYSTEM_SERVICES.into_iter().filter(|_| self.layout().is_none()).map(PathBuf::from);
+        let is_shown =
+            |path: &&str| self.layout().is_none() && !(self.hides_name_service && *path == RESOLVER);
+        let services = SYSTEM_SERVICES.into_iter().filter(is_shown).map(PathBuf::from);
         let given = services.chain(self.allowed.iter().flat_map(std::path::absolute));
         given.filter_map(|path| Some([path.canonicalize().ok()?, path])).flatten().collect()
     }
@@ -224,7 +232,12 @@ impl Reach {
             let others = lines.unwrap_or_else(|| fs::read_to_string("/etc/hosts").unwrap_or_default());
             lines = Some(hosts_file(name, address, &others));
         }
-        let lines = lines.unwrap_or_default();
+        let mut lines = lines.unwrap_or_default();
+        // A query does not show whether the program or its resolver has appended a search domain.
+        for domain in self.hides_name_service.then(own_search_domains).unwrap_or_default() {
+            let named = self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address)));
+            lines.extend(named.map(|(name, address)| format!("{address} {name}.{domain}\n")));
+        }
         fs::write(folder.join(HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
     }
 }

@@ -53,12 +53,14 @@ impl<'a> CommandArgs<'a> {
 /// The user's command, with its jobs.
 pub(super) struct UserCommand<'a> {
     args: CommandArgs<'a>,
-    command: RecordedCommand,
+    pub(super) command: RecordedCommand,
     input: Option<Vec<u8>>,
     /// The logins of `--credentials`.
-    given_logins: Vec<DeviceLogin>,
+    pub(super) given_logins: Vec<DeviceLogin>,
     /// The files that appear in the place of others.
     pub(super) replacements: Vec<(PathBuf, PathBuf)>,
+    /// Whether each host that it contacts gets a copy of a built-in device.
+    pub(super) has_copies: bool,
     /// The client of each job.
     clients: Vec<Arc<RackClient>>,
 }
@@ -76,6 +78,7 @@ impl<'a> UserCommand<'a> {
             input,
             given_logins,
             replacements: Vec::new(),
+            has_copies: false,
             clients: Vec::new(),
         })
     }
@@ -213,6 +216,15 @@ impl<'a> UserCommand<'a> {
         &self,
         found: &FoundTranscript,
     ) -> Result<Arc<TranscriptClient>, (RowResult, String)> {
+        self.client_with(found, None)
+    }
+
+    /// Does the same with a login that is known already.
+    pub(super) fn client_with(
+        &self,
+        found: &FoundTranscript,
+        login: Option<AcceptedLogin>,
+    ) -> Result<Arc<TranscriptClient>, (RowResult, String)> {
         let FoundTranscript { name, transcript, .. } = found;
         let link = &transcript.header.link;
         let face = ReplayFace::new(transcript.clone(), &[]).ok_or_else(|| {
@@ -234,7 +246,9 @@ impl<'a> UserCommand<'a> {
             lead_to_terminal(&mut text.words, port.as_deref()).map_err(|why| (RowResult::Differs, why))?;
         }
 
-        let login = AcceptedLogin::new(transcript, &self.command, &self.given_logins, route.is_usual());
+        let login = login.unwrap_or_else(|| {
+            AcceptedLogin::new(transcript, &self.command, &self.given_logins, route.is_usual())
+        });
         let is_recorded_client = self.compare(CommandFeature::Client, transcript) == Some(true);
         Ok(Arc::new(TranscriptClient::new(
             (name, transcript),
@@ -267,6 +281,7 @@ impl<'a> UserCommand<'a> {
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
         let mut reach = self.args.openings.reach(self.args.network);
         reach.replacements.clone_from(&self.replacements);
+        reach.hides_name_service = self.has_copies;
         Ok(CommandText { words, input, has_piped_options, reach })
     }
 }

@@ -1,5 +1,7 @@
 //! Serves the devices of the user's command in one sandbox, and makes the command that reaches them.
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -12,11 +14,17 @@ use fencelab_suites::replay::{ClientCommand, ClientSettings, PreparedClient, Run
 
 use super::client::TranscriptClient;
 use super::endpoint::ReplayEndpoint;
+use super::for_test::ChosenRecording;
 use super::route::{ANY_PORT, ClientRoute};
 use super::sandbox;
 use crate::protocol::stand_ins;
 use crate::ssh_wrapper::SshWrapper;
 use crate::{authority, client_command, network};
+
+/// ipmitool and the resolver try a family of addresses only if the machine has one besides that of `localhost`. No real
+/// host has these (RFC 7600 and RFC 6666).
+const OWN_ADDRESSES: [IpAddr; 2] =
+    [IpAddr::V4(Ipv4Addr::new(192, 0, 0, 8)), IpAddr::V6(Ipv6Addr::new(0x100, 0, 0, 0, 0, 0, 0, 1))];
 
 /// A command that is set up for all devices of one run.
 #[derive(Debug)]
@@ -39,6 +47,19 @@ impl RackClient {
             give_names_own_addresses(&mut routes);
         }
         Arc::new(Self { clients, routes, failure: Mutex::default() })
+    }
+
+    pub(crate) fn of(recordings: &[ChosenRecording]) -> Arc<Self> {
+        Self::new(recordings.iter().map(|recording| Arc::clone(&recording.client)).collect())
+    }
+
+    /// Returns the address at which the command finds each device, unless it is told the address.
+    pub(crate) fn addresses(&self) -> Vec<Option<SocketAddr>> {
+        let address_of = |route: &ClientRoute| match route {
+            ClientRoute::Redirected { address, .. } => Some(*address),
+            _ => None,
+        };
+        self.routes.iter().map(address_of).collect()
     }
 
     /// Returns the error for a run that has no result.
@@ -93,6 +114,9 @@ impl RackClient {
             if client.face.programs().is_empty() && !route.is_shared() {
                 reach.device_ports.insert(client.face.default_port());
             }
+        }
+        if reach.hides_name_service && !reach.devices.is_empty() && Path::new("/proc/net/if_inet6").exists() {
+            reach.devices.extend(OWN_ADDRESSES.map(|address| FixedDevice { name: None, address }));
         }
         let ssh = self.uses(FaceTransport::Ssh).then(|| SshWrapper::new(self.settings().has_host_network));
         let ssh = ssh.transpose().or_exit(ExitKind::System)?;

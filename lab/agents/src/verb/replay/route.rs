@@ -58,7 +58,8 @@ impl ClientRoute {
             Some(host) => host.parse().ok(),
             None => first_address(command),
         };
-        let name = host.filter(|host| address.is_none() && is_host_name(host)).map(str::to_owned);
+        let name =
+            host.filter(|host| address.is_none() && is_host_name(&host.replace('_', "-"))).map(str::to_owned);
         let port = if given.port() == 0 { face.default_port() } else { given.port() };
         Self::Redirected {
             address: SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port),

@@ -19,13 +19,17 @@ pub(super) fn replacements<'a>(
     recordings: impl Iterator<Item = &'a Transcript>,
 ) -> io::Result<Vec<(PathBuf, PathBuf)>> {
     let of_ipmi = Vec::from_iter(recordings.filter(|transcript| transcript.header.link.protocol == "ipmi"));
-    let kept =
-        BTreeSet::from_iter(of_ipmi.iter().flat_map(|transcript| manufacturers(transcript)).chain([0]));
+    if of_ipmi.is_empty() {
+        return Ok(Vec::new());
+    }
+    keeping(of_ipmi.into_iter().flat_map(manufacturers).collect())
+}
 
+/// Does the same for BMCs with these enterprise numbers.
+pub(super) fn keeping(manufacturers: Vec<u32>) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+    let kept = BTreeSet::from_iter(manufacturers.into_iter().chain([0]));
     let mut replacements = Vec::new();
-    for registry in
-        REGISTRIES.iter().filter(|_| !of_ipmi.is_empty()).flat_map(|path| Path::new(path).canonicalize())
-    {
+    for registry in REGISTRIES.iter().flat_map(|path| Path::new(path).canonicalize()) {
         let copy = scratch::folder_until_exit()?.join("enterprise-numbers");
         fs::write(&copy, shorten(&String::from_utf8_lossy(&fs::read(&registry)?), &kept))?;
         replacements.push((copy, registry));

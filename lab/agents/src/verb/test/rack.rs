@@ -34,6 +34,8 @@ pub(super) struct RecordedRack<'a> {
     /// The recording or the folder, as the user has named it.
     pub(super) path: &'a str,
     pub(super) words: &'a [String],
+    /// Whether the recordings are only a healthy run on copies of a built-in device, which `path` names.
+    pub(super) has_copies: bool,
 }
 
 impl RecordedRack<'_> {
@@ -45,8 +47,16 @@ impl RecordedRack<'_> {
         if devices.iter().all(|device| device.is_fallback || device.writes.is_empty()) {
             return Err(self.nothing_to_test(&self.recordings[0]));
         }
+        self.try_on(devices, stop)
+    }
 
-        let client = RackClient::new(self.recordings.iter().map(|it| Arc::clone(&it.client)).collect());
+    /// Runs the command once on these devices, which belong to the recordings.
+    pub(super) fn try_on(
+        &self,
+        devices: Vec<TestedDevice>,
+        stop: &StopHandle,
+    ) -> Result<WorkingCommand, VerbError> {
+        let client = RackClient::of(self.recordings);
         let mut command = TestedCommand::new(client.clone(), devices, self.promise);
         let begun = Instant::now();
         let mut run = command.try_once(stop).map_err(|why| client.failure(&why))?;
@@ -115,6 +125,13 @@ impl RecordedRack<'_> {
             (changes.len() > NAMED_CHANGES)
                 .then(|| format!("\n  and {} more", changes.len() - NAMED_CHANGES)),
         );
+        if self.has_copies {
+            let words = format!(
+                "the command was not tested, because two healthy runs have different jobs. In the second one:{lines}\n\
+                 Let it write the same values in each run"
+            );
+            return Err(VerbError::new(ExitKind::Untested, words));
+        }
         let words = format!(
             "the job has changed since {} was recorded, so the command was not tested under faults:{lines}\n\
              If that is intended, record the command again",
@@ -147,6 +164,12 @@ impl RecordedRack<'_> {
         let quote = last_line
             .map(|line| format!(" Its last message was: {}", harmless(&command.mask(line))))
             .unwrap_or_default();
+        if self.has_copies {
+            let words = format!(
+                "the command was not tested, because it works in one healthy run, but not in the next: {what}.{quote}"
+            );
+            return VerbError::new(ExitKind::Untested, words);
+        }
         let words = format!(
             "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
              `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \

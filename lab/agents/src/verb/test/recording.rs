@@ -1,4 +1,4 @@
-//! `fencelab test RECORDING -- COMMAND`: makes the plan that tests a user's own command on a device like the recorded one.
+//! `fencelab test DEVICE|RECORDING -- COMMAND`: makes the plan that tests a user's own command.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,9 +14,10 @@ use fencelab_exec::testability::refuse_confined;
 use fencelab_suites::{CommandPromise, Plan, Suite, TestedCommand, TestedDevice};
 
 use super::TestArgs;
+use super::copies::{CopiedDevice, CopyRack};
 use super::rack::{RecordedRack, WorkingCommand};
 use crate::credentials::arguments;
-use crate::network::CommandOpenings;
+use crate::network::{CommandOpenings, HOST_NETWORK};
 use crate::verb::replay::{self, CommandArgs};
 
 const NO_WAIT: &str = "--no-wait";
@@ -29,7 +30,7 @@ const USUAL_RUNS: [u32; 2] = [150, 450];
 
 /// The options for a user's own command.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Options for a recorded command")]
+#[command(next_help_heading = "Options for a script or another command")]
 pub(crate) struct RecordedCommandArgs {
     /// A file with the login that the command uses, as for `record`. It is needed only if fencelab does not find the login.
     #[arg(long, value_name = "FILE", requires = "command")]
@@ -39,8 +40,9 @@ pub(crate) struct RecordedCommandArgs {
     no_wait: bool,
     #[command(flatten)]
     openings: CommandOpenings,
-    /// A script or playbook to test in place of an agent. Name its recording, or a folder of recordings, in place of a device.
+    /// A script or playbook to test in place of an agent. Name one device, a recording, or a folder of recordings.
     ///
+    /// With a device, the command meets a copy of it at each host that it contacts.
     /// The command runs unchanged, some hundred times, in the same sandbox as in a replay. Its changes to files are discarded.
     #[arg(
         last = true,
@@ -57,16 +59,27 @@ pub(crate) struct RecordedCommandArgs {
 pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let RecordedCommandArgs { credentials, no_wait, openings, command: words } = &args.recorded;
     let ([path], [] | [_]) = (args.devices.as_slice(), args.device.as_slice()) else {
-        let words = "name one recording or one folder before `--`, as in `fencelab test off.jsonl -- ./power.sh off`, \
-                     and at most one --device";
+        let words = "name one recording or one folder before `--`, or one device, as in \
+                     `fencelab test dell/idrac9 -- ./restart.sh`, and at most one --device";
         return Err(VerbError::new(ExitKind::Usage, words));
     };
     refuse_confined(words).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     let folder = scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
 
-    let network = &args.search.given.network;
-    let command_args = CommandArgs::for_test(words, credentials.as_deref(), (network, openings));
-    let recordings = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
+    let built_in = CopiedDevice::find(path, &args.search.corpus)?;
+    let mut network = args.search.given.network.clone();
+    if built_in.is_some() && std::mem::take(&mut network.host_network) {
+        print_notice(format!(
+            "{HOST_NETWORK} has no effect without a recording, because any host may be a device; name each service \
+             with --allow-host"
+        ));
+    }
+    let command_args = CommandArgs::for_test(words, credentials.as_deref(), (&network, openings));
+    let action = plan.action.take();
+    let (recordings, copies) = match &built_in {
+        Some(device) => CopyRack::new(device, command_args, &plan.stop)?.find_job()?,
+        None => (replay::choose_for_test(Path::new(path), command_args, action)?, Vec::new()),
+    };
     let only = args.device.first().map(String::as_str);
     let names = Vec::from_iter(recordings.iter().map(|it| it.name.as_str()));
     if let Some(name) = only.filter(|name| !names.contains(name)) {
@@ -76,8 +89,12 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     }
 
     let promise = if *no_wait { CommandPromise::Accepted } else { CommandPromise::NewState };
-    let rack = RecordedRack { recordings: &recordings, promise, path, words };
-    let WorkingCommand { command, run, took } = rack.find_devices(&folder, &plan.stop)?;
+    let rack = RecordedRack { recordings: &recordings, promise, path, words, has_copies: built_in.is_some() };
+    let WorkingCommand { command, run, took } = if rack.has_copies {
+        rack.try_on(copies, &plan.stop)?
+    } else {
+        rack.find_devices(&folder, &plan.stop)?
+    };
     arguments::show_command_as(command.shown_words());
     describe_job(&command, path).iter().for_each(|line| print_notice(harmless(line)));
     if command.devices.iter().all(|device| device.writes.commands.is_empty()) {
@@ -112,7 +129,9 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
 
 /// Says what a success of the command must mean, with one line for the devices that have the same job.
 fn describe_job(command: &TestedCommand, path: &str) -> Vec<String> {
-    if let [device] = command.devices.as_slice() {
+    if let [device] = command.devices.as_slice()
+        && !device.is_copy
+    {
         return vec![format!("in {path}, the command {}", describe_writes(device))];
     }
     let mut groups: Vec<(String, Vec<&str>)> = Vec::new();

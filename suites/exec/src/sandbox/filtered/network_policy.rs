@@ -53,9 +53,11 @@ impl NetworkPolicy {
         let names = devices
             .iter()
             .filter_map(|device| device.name.as_deref())
-            .filter(|_| whole.has_part_of_network());
+            .filter(|_| whole.has_part_of_network() && !whole.hides_name_service);
         let resolved = names.flat_map(|name| (name, 0).to_socket_addrs()).flatten().map(|it| it.ip());
         let addresses = devices.iter().map(|device| device.address).chain(resolved);
+        // The attempt on another port of a copy has to keep its address. Only the listed hosts are open anyway.
+        let addresses = addresses.filter(|_| !whole.hides_name_service);
         Self {
             reach,
             sockets,

@@ -1,0 +1,124 @@
+//! A script is tested on copies of a built-in device, without a recording.
+
+use super::PASSWORD;
+use crate::fixture::{Exit, Fixture, Run};
+use crate::machine::Machine;
+
+const HEALTHY: &str = "--power on --fault ''";
+const IPMITOOL: &str = "ipmitool -I lanplus -N 1 -R 1 -U admin";
+const RESET: &str = "redfish/v1/Systems/System.Embedded.1/Actions/ComputerSystem.Reset";
+
+fn with_script(lines: &str) -> Fixture {
+    let fixture = Fixture::new();
+    fixture.write_program("job.sh", &format!("#!/bin/bash\n{lines}\n"));
+    fixture
+}
+
+fn test(fixture: &Fixture, arguments: &str) -> Run {
+    Machine::Usual.run(fixture, &format!("fencelab test {arguments} -- ./job.sh"))
+}
+
+fn reset(host: &str, kind: &str) -> String {
+    format!("curl -kfsS -u root:{PASSWORD} --json '{{\"ResetType\": \"{kind}\"}}' https://{host}/{RESET}")
+}
+
+#[test]
+fn each_host_gets_a_copy_that_accepts_its_own_login() {
+    let fixture = with_script(&format!(
+        "set -e
+        {IPMITOOL} -H bmc1.example -C 17 -P \"$(echo x77tunlaW | rev)\" power off
+        {IPMITOOL} -H 192.0.2.7 -p 6230 -f <(echo hazelnut$((6 * 7))) power off
+        IPMI_PASSWORD=chestnut$((6 * 7)) {IPMITOOL} -H 2001:db8::7 -E power off
+        ipmitool -I lan -H bmc4 -P '' power off"
+    ));
+
+    for machine in Machine::PROTECTED {
+        machine
+            .run(&fixture, &format!("fencelab test dell/idrac9 --no-wait {HEALTHY} -- ./job.sh"))
+            .assert_success()
+            .assert_prints(
+                "on bmc1.example, 192.0.2.7:6230, 2001:db8::7, bmc4, the command switches the server off",
+            )
+            .assert_prints("The built-in dell/idrac9 stood in for bmc1.example");
+    }
+}
+
+#[test]
+fn an_ignored_error_is_found_and_its_command_repeats_it_without_the_password() {
+    let fixture =
+        with_script(&format!("for host in bmc1 bmc2; do {} || true; done", reset("$host", "ForceOff")));
+
+    let run = test(&fixture, "dell/idrac9 --device bmc2 --power on --fault not-done@off --json report.json");
+
+    run.assert_exit(Exit::Findings).assert_prints("dell/idrac9-redfish").assert_never_prints(PASSWORD);
+    assert!(!fixture.read("report.json").contains(PASSWORD));
+    let text = run.text();
+    let again =
+        text.lines().find_map(|line| line.trim().strip_prefix("again")).expect("a finding has a command");
+    Machine::Usual.run(&fixture, again).assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_script_that_only_starts_a_stopped_server_has_that_job() {
+    let bmc = format!("{IPMITOOL} -H bmc1 -P {PASSWORD} power");
+    let fixture = with_script(&format!("{bmc} status | grep -q 'is on' || {bmc} on"));
+
+    test(&fixture, "dell/idrac9 --power off --fault not-done@on")
+        .assert_exit(Exit::Findings)
+        .assert_prints("the command switches the server on");
+}
+
+#[test]
+fn a_pdu_accepts_each_version_of_snmp() {
+    let set = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3 i 2";
+    let fixture = with_script(&format!(
+        "set -e
+        snmpset -v1 -c {PASSWORD} pdu1 {set}
+        snmpset -v3 -u ops -l authPriv -a SHA-256 -A hazelnut$((6 * 7)) -x AES -X chestnut$((6 * 7)) pdu2 {set}"
+    ));
+
+    test(&fixture, &format!("apc/rpdu --no-wait {HEALTHY}"))
+        .assert_success()
+        .assert_prints("on pdu1, pdu2, the command switches plug 3 off");
+}
+
+#[test]
+fn a_healthy_run_without_a_whole_job_gives_no_verdict() {
+    let bmc = format!("{IPMITOOL} -H bmc1 -P {PASSWORD}");
+    for (device, script, reason) in [
+        ("dell/idrac9", format!("{bmc} power status"), "it writes nothing"),
+        (
+            "dell/idrac9",
+            format!("{bmc} raw 0x30 0x99 1; {bmc} power off"),
+            "a write fails even without a fault",
+        ),
+        ("dell/idrac9", format!("{bmc} power off; exit 3"), "it fails on a healthy device"),
+        ("dell/idrac9", format!("{bmc} power off; {}", reset("bmc1", "On")), "it uses both ipmi"),
+        (
+            "dell/idrac9",
+            format!("{bmc} power off; curl -d done http://chat/{PASSWORD}"),
+            "--allow-host chat:80",
+        ),
+        ("supermicro/x11", reset("bmc1", "ForceOff"), "supermicro/redfish"),
+        (
+            "apc/rpdu",
+            "for n in {1..70}; do echo >/dev/udp/192.0.2.$n/161; done".to_owned(),
+            "more than 64 hosts",
+        ),
+    ] {
+        test(&with_script(&script), &format!("{device} {HEALTHY}"))
+            .assert_exit(Exit::Untested)
+            .assert_prints(reason)
+            .assert_never_prints(PASSWORD);
+    }
+}
+
+#[test]
+fn a_host_that_is_contacted_only_under_a_fault_prevents_a_pass() {
+    let off = format!("{IPMITOOL} -P {PASSWORD} power off -H");
+    let fixture = with_script(&format!("{off} bmc1 || {off} 192.0.2.9"));
+
+    test(&fixture, "dell/idrac9 --no-wait --power on --fault drop")
+        .assert_exit(Exit::Untested)
+        .assert_prints("192.0.2.9:623");
+}
