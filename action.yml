@@ -1,15 +1,18 @@
 name: fencelab
-description: Test a fence agent against emulated devices, and judge it by what the plugs really did.
+description: Test a fence agent or a power script against emulated devices, and judge it by what the plugs really did.
 branding:
   icon: power
   color: green
 
 inputs:
   agent:
-    description: The path of the agent, or of a source tree of fence-agents. Without it and without transcripts, the action only installs fencelab.
+    description: The path of the agent, or of a source tree of fence-agents. Without it, a command or transcripts, the action only installs fencelab.
+    default: ""
+  command:
+    description: A script or playbook to test in place of an agent, with its arguments, and with quotes as in a shell.
     default: ""
   devices:
-    description: Devices of the corpus or folders, separated by blanks. By default, all devices that list the agent.
+    description: Devices of the corpus or folders, separated by blanks. By default, all devices that list the agent. For a command, one device or one recording.
     default: ""
   transcripts:
     description: A folder of transcripts. The job then runs `fencelab replay` on it, in place of `fencelab test`.
@@ -77,12 +80,13 @@ runs:
         path: ${{ runner.temp }}/fencelab-cache/fencelab/modules
         key: fencelab-modules-${{ runner.arch }}-
         restore-keys: fencelab-modules-${{ runner.arch }}-
-    - name: Test the agent
+    - name: Test the agent or the command
       id: test
-      if: inputs.agent != '' || inputs.transcripts != ''
+      if: inputs.agent != '' || inputs.command != '' || inputs.transcripts != ''
       shell: bash
       env:
         FENCELAB_AGENT: ${{ inputs.agent }}
+        FENCELAB_COMMAND: ${{ inputs.command }}
         FENCELAB_DEVICES: ${{ inputs.devices }}
         FENCELAB_TRANSCRIPTS: ${{ inputs.transcripts }}
         FENCELAB_BASELINE: ${{ inputs.baseline }}
@@ -103,7 +107,7 @@ runs:
         path: ${{ runner.temp }}/fencelab-cache/fencelab/modules
         key: ${{ steps.modules.outputs.key }}
     - uses: actions/upload-artifact@v6
-      if: ${{ !cancelled() && (inputs.agent != '' || inputs.transcripts != '') && inputs.artifact != '' }}
+      if: ${{ !cancelled() && (inputs.agent != '' || inputs.command != '' || inputs.transcripts != '') && inputs.artifact != '' }}
       with:
         name: ${{ inputs.artifact }}
         path: fencelab-report/

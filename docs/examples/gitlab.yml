@@ -1,6 +1,7 @@
 # Searches for faults of your fence agent on several runners at once, and merges the reports.
 #
-# Copy it to .gitlab-ci.yml, and change FENCELAB and the line with `hunt`.
+# Copy it to .gitlab-ci.yml, and change FENCELAB and the line with `hunt`. To search for faults of a script, write
+# `hunt dell/idrac9` there, and put `-- ./restart.sh` after the last option.
 variables:
   FENCELAB: https://example.org/fencelab.git # the address of fencelab's source
 

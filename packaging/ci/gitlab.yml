@@ -1,4 +1,4 @@
-# A job for GitLab that tests a fence agent. docs/regressions/ci.md shows how to include it.
+# A job for GitLab that tests a fence agent or a power script. docs/regressions/ci.md shows how to include it.
 spec:
   inputs:
     source:
@@ -8,8 +8,11 @@ spec:
     agent:
       description: The path of the agent, or of a source tree of fence-agents. With transcripts, the default is the recorded agent.
       default: ""
+    command:
+      description: A script or playbook to test in place of an agent, with its arguments, and with quotes as in a shell.
+      default: ""
     devices:
-      description: Devices of the corpus or folders, separated by blanks. By default, all devices that list the agent.
+      description: Devices of the corpus or folders, separated by blanks. By default, all devices that list the agent. For a command, one device or one recording.
       default: ""
     transcripts:
       description: A folder of transcripts. The job then runs `fencelab replay` on it, in place of `fencelab test`.
@@ -42,6 +45,7 @@ spec:
     FENCELAB_SOURCE: $[[ inputs.source ]]
     FENCELAB_VERSION: $[[ inputs.version ]]
     FENCELAB_AGENT: $[[ inputs.agent ]]
+    FENCELAB_COMMAND: $[[ inputs.command ]]
     FENCELAB_DEVICES: $[[ inputs.devices ]]
     FENCELAB_TRANSCRIPTS: $[[ inputs.transcripts ]]
     FENCELAB_BASELINE: $[[ inputs.baseline ]]

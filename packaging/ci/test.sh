@@ -4,13 +4,18 @@
 set -euo pipefail
 agent=${FENCELAB_AGENT:-}
 transcripts=${FENCELAB_TRANSCRIPTS:-}
+command=${FENCELAB_COMMAND:-}
 reports=fencelab-report
 
-if [ -z "$agent$transcripts" ]; then
-  echo "error: name an agent or a folder of transcripts" >&2
+if [ -z "$agent$transcripts$command" ]; then
+  echo "error: name an agent, a command or a folder of transcripts" >&2
+  exit 2
+elif [ -n "$command" ] && [ -n "$agent${FENCELAB_AGAINST:-}" ]; then
+  echo "error: a command is tested without the inputs agent and against; to accept known findings, give a baseline" >&2
   exit 2
 elif [ -z "$transcripts" ]; then
-  options=(test --install-modules --findings "$reports/findings" --sarif "$reports/report.sarif")
+  options=(test --findings "$reports/findings" --sarif "$reports/report.sarif")
+  [ -n "$command" ] || options+=(--install-modules)
 elif [ -z "${FENCELAB_DEVICES:-}" ]; then
   options=(replay "$transcripts")
 else
@@ -56,12 +61,18 @@ if [ -n "${FENCELAB_BASELINE:-}" ]; then
   options+=(--baseline "$kept/baseline.json")
 fi
 
+options+=(--json "$reports/report.json" --html "$reports/report.html")
+options+=(--junit "$reports/junit.xml" --markdown "$reports/summary.md")
+if [ -n "$command" ]; then
+  options+=(--)
+  add_words "$command"
+fi
+
 # A run that fails early must not show the summary of an earlier step.
 rm -rf $reports
 mkdir $reports
 code=0
-fencelab "${options[@]}" --json $reports/report.json --html $reports/report.html \
-  --junit $reports/junit.xml --markdown $reports/summary.md || code=$?
+fencelab "${options[@]}" || code=$?
 
 # In a job of GitHub, fencelab has printed the annotations itself.
 if [ -n "${GITHUB_STEP_SUMMARY:-}" ] && [ -e $reports/summary.md ]; then

@@ -16,5 +16,6 @@ pytest, the fixture ``fencelab_emulate`` does the same without a ``with`` block.
 
 from ._device import Device, Endpoint, Power, emulate
 from ._errors import FencelabError
+from ._rack import Rack, emulate_rack
 
-__all__ = ["Device", "Endpoint", "FencelabError", "Power", "emulate"]
+__all__ = ["Device", "Endpoint", "FencelabError", "Power", "Rack", "emulate", "emulate_rack"]

@@ -159,6 +159,23 @@ def test_a_transcript_raises_for_another_command(recorded_off):
         bmc.close()
 
 
+def test_the_fixture_serves_each_transcript_of_a_rack(fencelab_emulate, recorded_off, tmp_path):
+    folder = tmp_path / "rack"
+    folder.mkdir()
+    for name in ("bmc1", "bmc2"):
+        (folder / f"{name}.jsonl").write_bytes(Path(recorded_off).read_bytes())
+
+    rack = fencelab_emulate(folder, delays=False)
+
+    assert list(rack) == ["bmc1", "bmc2"]
+    ipmitool(rack["bmc1"], "chassis", "power", "off")
+    assert [list(bmc.plugs.values()) for bmc in rack.values()] == [["off"], ["on"]]
+    with pytest.raises(subprocess.CalledProcessError):
+        ipmitool(rack["bmc2"], "chassis", "power", "cycle")
+    with pytest.raises(fencelab.FencelabError, match="differs from the transcript"):
+        rack.close()
+
+
 def test_a_console_has_an_endpoint_for_each_protocol(fencelab_emulate):
     endpoints = fencelab_emulate("wti/nps").endpoints
     assert endpoints["telnet"].port != endpoints["ssh"].port

@@ -100,6 +100,20 @@ fn a_job_replays_transcripts_and_fails_if_the_agent_got_slower() {
 }
 
 #[test]
+fn a_job_tests_a_command_on_a_built_in_device() {
+    let job = tempfile::tempdir().unwrap();
+    write_program(&job.path().join("off.sh"), r#"ipmitool -I lanplus -H "$1" -U admin -P "$2" power off"#);
+    let mut command = script("test.sh", job.path());
+    command.env("FENCELAB_COMMAND", "./off.sh bmc1 'wal nut'").env("FENCELAB_DEVICES", "dell/idrac9");
+
+    let output = run(command.env("FENCELAB_ARGS", "--power on --fault not-done@off"));
+
+    assert_eq!(output.status.code(), Some(1), "{}", all_output(&output));
+    assert!(shell(job.path(), "cat fencelab-report/summary.md").contains("bmc1"));
+    assert_eq!(shell(job.path(), "grep -rl 'wal nut' fencelab-report || true"), "");
+}
+
+#[test]
 fn options_are_split_but_never_run() {
     let job = job_with_agent();
     for args in ["--action '$(touch ran)'", "--action off; touch ran", "--action 'off"] {
