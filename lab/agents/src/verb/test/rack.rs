@@ -61,7 +61,7 @@ impl RecordedRack<'_> {
         let begun = Instant::now();
         let mut run = command.try_once(stop).map_err(|why| client.failure(&why))?;
         let took = begun.elapsed();
-        check_blocked(&run)?;
+        check_blocked(&run, self.has_copies)?;
 
         // Among different jobs, a server that is to go on is on already.
         let is_mixed = command.action() == Action::Call;
@@ -212,9 +212,14 @@ fn complete_marked_job(device: &mut TestedDevice, chosen: &ChosenRecording, visi
     }
 }
 
-fn check_blocked(run: &HealthyRun) -> Result<(), VerbError> {
+fn check_blocked(run: &HealthyRun, has_copies: bool) -> Result<(), VerbError> {
     let blocked = &run.output.blocked;
     let words = match blocked.host_list() {
+        // Such a host may be the server itself, whose answer to a ping would have to follow its power.
+        Some(hosts) if has_copies => format!(
+            "the command was not tested, because it pings or looks up {hosts}, but sends no request there. fencelab \
+             emulates only the devices, so leave that step out of the test"
+        ),
         Some(hosts) => format!(
             "the command was not tested, because it also tries to reach {hosts}. {}",
             blocked.host_advice()

@@ -117,8 +117,8 @@ fn no_stand_in_is_reached() {
         (format!("replay off.jsonl -- ./script {with_placeholders} off"), "Chassis Power Control: Down/Off"),
         (format!("test off.jsonl --cases 2 -- ./script {command} off"), "127.0.0.1:"),
         (format!("test off.jsonl --cases 2 -- ./script {with_placeholders} off"), "127.0.0.1:"),
-        (format!("test dell/idrac9 --cases 2 -- ./script {command} off"), "127.0.0.1:"),
-        (format!("test dell/idrac9 --host-network --cases 2 -- ./script {command} off"), "127.0.0.1:"),
+        (format!("test dell/idrac9 --cases 2 -- ./script {command} off"), "localhost:"),
+        (format!("test dell/idrac9 --host-network --cases 2 -- ./script {command} off"), "localhost:"),
         (format!("test ./fence_mine generic/ipmi-2.0 {one_case}"), "Success: Powered OFF"),
     ];
     for machine in Machine::PROTECTED {

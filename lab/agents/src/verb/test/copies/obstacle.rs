@@ -27,12 +27,11 @@ impl RunReview<'_> {
     /// Returns the end of a sentence that begins with "the command was not tested, because", and the advice.
     pub(super) fn find_obstacle(&self) -> Option<String> {
         self.find_missing_host()
+            .or_else(|| self.find_second_protocol())
             .or_else(|| self.find_refused_write())
             .or_else(|| self.find_refused_login())
-            .or_else(|| self.find_second_protocol())
             .or_else(|| self.find_blocked_path())
             .or_else(|| self.find_failure())
-            .or_else(|| self.find_idle_host())
             .map(|text| harmless(&text))
     }
 
@@ -130,8 +129,7 @@ impl RunReview<'_> {
 
     /// Two copies on one host would each have a server of their own, and two of one folder the same name in a report.
     fn find_second_protocol(&self) -> Option<String> {
-        let used =
-            Vec::from_iter(self.healthy.visits().filter(|(_, it)| it.made_contact).map(|(copy, _)| copy));
+        let used = Vec::from_iter(self.healthy.visits().filter(|(_, it)| it.is_served).map(|(copy, _)| copy));
         let (one, other) = used.iter().find_map(|one| {
             let is_related =
                 |other: &DeviceCopy| other.host == one.host || other.kind.spec.id == one.kind.spec.id;
@@ -168,19 +166,6 @@ impl RunReview<'_> {
         let lack = last_refused
             .map(|quote| format!(" Before that, {quote}. If your device answers that, {RECORD}."));
         Some(format!("{what}.{}{}", lack.unwrap_or_default(), self.last_message()))
-    }
-
-    /// Such a host may be the server itself, whose answer to a ping would have to follow its power.
-    fn find_idle_host(&self) -> Option<String> {
-        let is_used =
-            |host: &str| self.healthy.visits().any(|(copy, visit)| copy.host == host && visit.made_contact);
-        let idle =
-            self.healthy.copies.iter().find(|copy| copy.host != "localhost" && !is_used(&copy.host))?;
-        Some(format!(
-            "it pings or looks up {0}, but sends no request there. fencelab emulates only the devices, so leave that \
-             step out of the test",
-            idle.host
-        ))
     }
 
     /// Never names the option for a host that may be a device, because each case would then really switch it.
