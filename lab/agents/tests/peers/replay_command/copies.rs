@@ -93,7 +93,7 @@ fn a_healthy_run_without_a_whole_job_gives_no_verdict() {
             "a write fails even without a fault",
         ),
         ("dell/idrac9", format!("{bmc} power off; exit 3"), "it fails on a healthy device"),
-        ("dell/idrac9", format!("{bmc} power off; {}", reset("bmc1", "On")), "it uses both ipmi"),
+        ("dell/idrac9", format!("{bmc} power off; {}", reset("bmc1", "ForceOff")), "it uses both ipmi"),
         (
             "dell/idrac9",
             format!("{bmc} power off; curl -d done http://chat/{PASSWORD}"),
