@@ -89,6 +89,7 @@ impl CopyVisit {
         let writes = Vec::from_iter(outcome.divergences.iter().map(|write| write.at));
         let is_write = |request: &DeviceRequest| {
             matches!(request.kind, RequestKind::Command(_) | RequestKind::Control)
+                || is_http_write(request)
                 || writes.contains(&request.at)
                 || writes.get(NAMED_WRITES - 1).is_some_and(|last| request.at > *last)
         };
@@ -117,6 +118,13 @@ impl CopyVisit {
     pub fn has_refused_only_on(&self) -> bool {
         self.refused_writes.iter().all(|write| write.kind == RequestKind::Command(PowerCommand::On))
     }
+}
+
+/// A service refuses some requests before it compares them with a recording, such as those without a login.
+fn is_http_write(request: &DeviceRequest) -> bool {
+    request.request.split_once(" /").is_some_and(|(method, path)| {
+        !(["GET", "HEAD", "OPTIONS"].contains(&method) && path.starts_with("redfish"))
+    })
 }
 
 fn refused_requests(requests: &[DeviceRequest]) -> impl Iterator<Item = DeviceRequest> {

@@ -259,6 +259,11 @@ impl NetworkPolicy {
         peer: SocketAddr,
         content: Option<[u64; 2]>,
     ) -> io::Result<()> {
+        // The library also redirects a connection to a device that takes only datagrams, and the other way round.
+        if let Some(redirect) = self.sockets.redirects().into_iter().find(|it| it.local == peer) {
+            self.note(OtherHost::Address(redirect.shown));
+            return Ok(());
+        }
         match content {
             _ if self.is_real_device(peer) => {
                 let is_recorded = self.sockets.redirects().iter().any(|it| it.shown.port() == peer.port());
