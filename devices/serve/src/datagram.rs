@@ -3,8 +3,10 @@
 //! One task waits for the socket or for the device's next wake-up, whichever is first. The device is locked only while a
 //! datagram is handled.
 
+mod socket;
+
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use fencelab_base::pty::register_fd;
@@ -15,6 +17,7 @@ use crate::network::Network;
 use crate::router::DatagramRouter;
 use crate::tape::ClientAction;
 use fencelab_devices::DeviceOutput;
+use socket::AnsweringSocket;
 
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
 const DATAGRAM_LIMIT: usize = 16_384;
@@ -30,7 +33,7 @@ const WAITING_MAX: usize = 1024;
 #[derive(Debug)]
 pub(super) struct UdpEndpoint {
     pub(super) address: SocketAddr,
-    socket: AsyncFd<UdpSocket>,
+    socket: AsyncFd<AnsweringSocket>,
     router: DatagramRouter,
     face: usize,
     /// It is held from reading a datagram until the device has handled it.
@@ -47,7 +50,8 @@ impl UdpEndpoint {
         let socket = network.bind_datagrams(bind)?;
         socket.set_nonblocking(true)?;
         let address = network.shown_address(socket.local_addr()?);
-        Ok(Arc::new(Self { address, socket: register_fd(socket)?, router, face, reading: Mutex::new(()) }))
+        let socket = register_fd(AnsweringSocket::new(socket)?)?;
+        Ok(Arc::new(Self { address, socket, router, face, reading: Mutex::new(()) }))
     }
 
     pub(super) async fn run(self: Arc<Self>) {
@@ -119,7 +123,7 @@ impl UdpEndpoint {
 }
 
 /// Sends datagrams. One that the kernel does not take is lost, as on any network.
-fn send(socket: &UdpSocket, outputs: Vec<DeviceOutput>) {
+fn send(socket: &AnsweringSocket, outputs: Vec<DeviceOutput>) {
     for output in outputs {
         if let Err(error) = socket.send_to(&output.bytes, output.to) {
             tracing::debug!(%error, to = %output.to, "an answer was not sent");

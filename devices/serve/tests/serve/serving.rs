@@ -232,3 +232,16 @@ proptest! {
         prop_assert_eq!(bench.status(), Some(Ok(Power::On)));
     }
 }
+
+#[test]
+fn a_device_on_all_addresses_answers_from_the_one_that_was_asked() {
+    let runtime = runtime();
+    let _guard = runtime.enter();
+    for all in ["0.0.0.0:0", "[::]:0"] {
+        let device = Device::new(spec(""), &Credentials::default(), 1);
+        let served = BoundEndpoint::start(device, 0, all.parse().unwrap()).unwrap();
+
+        // The client's socket is connected, and so drops answers from any other address.
+        assert_eq!(status(SocketAddr::from(([127, 0, 0, 9], served.address.port()))), 1, "{all}");
+    }
+}
