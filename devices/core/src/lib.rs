@@ -71,8 +71,8 @@ pub use fault::Fault;
 pub use load::{DeviceSummary, ParsedDescription};
 pub use origin::{AnswerOrigin, Draft, Invention, KnownRefusals, LeftOut, LoginPart};
 pub use plant::{
-    AccessChange, BootDevice, BootOverride, DiskAccess, Plant, Plug, PlugDelays, Power, PowerCause,
-    PowerChange, PowerCommand, SignalPulse,
+    AccessChange, BootDevice, BootOverride, DiskAccess, ImageLocation, MediaImage, Plant, Plug, PlugDelays,
+    Power, PowerCause, PowerChange, PowerCommand, SignalPulse,
 };
 pub use protocol::command::CommandFace;
 pub use protocol::console::ConsoleFace;

@@ -7,14 +7,17 @@ mod access;
 mod boot;
 mod driven;
 mod history;
+mod image;
 mod power;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 pub use access::{AccessChange, DiskAccess};
+pub(crate) use boot::BootState;
 pub use boot::{BootDevice, BootOverride};
 pub use history::{PowerCause, PowerChange, SignalPulse};
+pub use image::{ImageLocation, MediaImage};
 pub use power::{PlugDelays, Power, PowerCommand, ReportedPower};
 
 /// One plug, with its true power and its pending changes.
@@ -30,7 +33,9 @@ pub struct Plug {
     initial: Power,
     pending: VecDeque<PendingChange>,
     driver: Option<Box<driven::PlugDriver>>,
-    boot: Option<BootOverride>,
+    boot: BootState,
+    /// The inserted image, with the address of its drive.
+    image: Option<(String, MediaImage)>,
 }
 
 /// A change of power that is scheduled but not yet due.
@@ -98,7 +103,8 @@ impl Plant {
                 initial: power,
                 pending: VecDeque::new(),
                 driver: None,
-                boot: None,
+                boot: BootState::default(),
+                image: None,
             })
             .collect();
         let now = Duration::ZERO;
@@ -160,6 +166,7 @@ impl Plant {
         let Some(index) = self.index(plug) else { return false };
         let timing = self.timing;
         let Some(target) = self.plugs.get_mut(index) else { return false };
+        target.note_order(now, command);
         let has_driver = target.notify_driver(command);
         if has_driver && command == PowerCommand::SoftOff {
             // A real machine decides by itself when it has shut down.
@@ -182,7 +189,7 @@ impl Plant {
             PowerCommand::Cycle => {}
             PowerCommand::Reset | PowerCommand::Nmi if target.power == Power::On => {
                 if command == PowerCommand::Reset {
-                    target.note_start();
+                    target.note_start(at);
                 }
                 self.record_pulse(SignalPulse { at, plug: plug.to_owned(), command, cause });
             }
@@ -294,7 +301,7 @@ impl Plant {
         match due.power {
             Power::On => {
                 plug.last_on = Some(due.at);
-                plug.note_start();
+                plug.note_start(due.at);
             }
             Power::Off => plug.last_off = Some(due.at),
         }

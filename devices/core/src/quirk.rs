@@ -30,6 +30,8 @@ pub struct Quirk {
     pub agent: ExpectedBehaviour,
     /// The table of `[face]` that it belongs to.
     pub face: &'static str,
+    /// Whether it shows only if a client restarts a server that is off. It is then tried only with scripts that restart.
+    pub needs_restart_from_off: bool,
     keys: &'static DeTable<'static>,
 }
 
@@ -124,6 +126,7 @@ impl Quirk {
                 .ok()?,
             agent,
             face: face.get_ref(),
+            needs_restart_from_off: text("needs") == Some("restart-from-off"),
             keys,
         })
     }

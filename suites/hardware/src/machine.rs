@@ -2,6 +2,7 @@
 
 mod backend;
 mod boot_order;
+mod cd_drive;
 mod domains;
 mod driver;
 mod process;

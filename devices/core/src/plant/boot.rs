@@ -47,11 +47,58 @@ pub struct BootOverride {
     pub is_uefi: bool,
 }
 
+/// The override of a plug, with the countdown after which a BMC forgets it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct BootState {
+    wanted: Option<BootOverride>,
+    /// The end of the countdown. Only an override that was set over IPMI has one.
+    expires_at: Option<Duration>,
+    /// The last start that came too late for its override, and the device that the machine has missed.
+    missed: Option<(Duration, BootDevice)>,
+}
+
+impl BootState {
+    /// Returns whether the countdown has run out.
+    pub(crate) fn has_expired(&self, now: Duration) -> bool {
+        self.expires_at.is_some_and(|end| end <= now)
+    }
+
+    /// Lets the override expire at this time.
+    pub(crate) fn start_countdown(&mut self, end: Duration) {
+        self.expires_at = self.wanted.map(|_| end);
+    }
+
+    /// Gives a running countdown another end, or stops it.
+    pub(crate) fn move_countdown(&mut self, now: Duration, end: Option<Duration>) {
+        if self.expires_at.is_some_and(|old| now < old) {
+            self.expires_at = end;
+        }
+    }
+
+    fn begin_start(&mut self, now: Duration) {
+        if self.has_expired(now)
+            && let Some(boot) = self.wanted.take()
+        {
+            self.missed = Some((now, boot.device));
+        }
+        self.expires_at = None;
+    }
+}
+
 impl Plug {
+    /// Ends the countdown if a command starts the machine. The time that the start itself takes does not count.
+    pub(super) fn note_order(&mut self, now: Duration, command: PowerCommand) {
+        let needed = if command == PowerCommand::On { Power::Off } else { Power::On };
+        if command.starts() && self.power == needed {
+            self.boot.begin_start(now);
+        }
+    }
+
     /// Uses up a one-time override, unless a driver does that when it starts the real machine.
-    pub(super) fn note_start(&mut self) {
+    pub(super) fn note_start(&mut self, at: Duration) {
+        self.boot.begin_start(at);
         if self.driver.is_none() {
-            self.boot.take_if(|boot| !boot.is_persistent);
+            self.boot.wanted.take_if(|boot| !boot.is_persistent);
         }
     }
 }
@@ -60,7 +107,32 @@ impl Plant {
     /// Returns the override for the next start of the machine at a plug, which is given by its index.
     #[must_use]
     pub fn boot_override(&self, plug: usize) -> Option<BootOverride> {
-        self.plugs.get(plug)?.boot
+        let boot = &self.plugs.get(plug)?.boot;
+        boot.wanted.filter(|_| !boot.has_expired(self.now))
+    }
+
+    /// Returns a boot device that had expired when its machine was started, at this time or later.
+    #[must_use]
+    pub fn missed_boot_device(&self, since: Duration) -> Option<BootDevice> {
+        let mut missed = self.plugs.iter().filter_map(|plug| plug.boot.missed);
+        missed.find(|(at, _)| *at >= since).map(|(_, device)| device)
+    }
+
+    pub(crate) fn boot_state(&self, plug: usize) -> BootState {
+        self.plugs.get(plug).map(|plug| plug.boot).unwrap_or_default()
+    }
+
+    pub(crate) fn change_boot_state(&mut self, plug: usize, change: impl FnOnce(&mut BootState)) {
+        if let Some(plug) = self.plugs.get_mut(plug) {
+            change(&mut plug.boot);
+        }
+    }
+
+    /// Notes that a BMC has accepted a power command, even if a fault then delays or loses that command.
+    pub(crate) fn note_accepted(&mut self, now: Duration, plug: usize, command: PowerCommand) {
+        if let Some(plug) = self.plugs.get_mut(plug) {
+            plug.note_order(now, command);
+        }
     }
 
     /// Returns when the machine at a plug last started, if it did in this run.
@@ -73,9 +145,7 @@ impl Plant {
 
     /// Sets or clears the override of a plug.
     pub fn set_boot_override(&mut self, plug: usize, boot: Option<BootOverride>) {
-        if let Some(plug) = self.plugs.get_mut(plug) {
-            plug.boot = boot;
-        }
+        self.change_boot_state(plug, |state| (state.wanted, state.expires_at) = (boot, None));
     }
 }
 

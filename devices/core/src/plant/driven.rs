@@ -4,7 +4,7 @@
 use std::task::Waker;
 use std::time::Duration;
 
-use super::{PendingChange, Plant, Plug, Power, PowerCause, PowerCommand};
+use super::{MediaImage, PendingChange, Plant, Plug, Power, PowerCause, PowerCommand};
 
 /// The load of a plug that is on and has no driver: a small server.
 const USUAL_WATTS: u32 = 96;
@@ -16,6 +16,8 @@ pub(super) struct PlugDriver {
     watts: u32,
     /// Commands for the machine that do not cut its power.
     signals: Vec<PowerCommand>,
+    /// Says whether an image can reach the machine.
+    pub(super) takes_image: fn(&MediaImage) -> bool,
 }
 
 impl Plug {
@@ -64,11 +66,16 @@ impl Plug {
 }
 
 impl Plant {
-    /// Gives a plug a driver, which is woken by each order.
-    pub fn drive(&mut self, plug: usize, waker: Waker) {
+    /// Gives a plug a driver, which is woken by each order. `takes_image` says which images can reach its machine.
+    pub fn drive(&mut self, plug: usize, waker: Waker, takes_image: fn(&MediaImage) -> bool) {
         if let Some(plug) = self.plugs.get_mut(plug) {
-            plug.driver = Some(Box::new(PlugDriver { waker, watts: 0, signals: Vec::new() }));
+            plug.driver = Some(Box::new(PlugDriver { waker, watts: 0, signals: Vec::new(), takes_image }));
         }
+    }
+
+    /// Returns whether a plug powers a real machine.
+    pub(crate) fn is_driven(&self, plug: usize) -> bool {
+        self.plugs.get(plug).is_some_and(|plug| plug.driver.is_some())
     }
 
     fn driver(&mut self, plug: usize) -> Option<&mut PlugDriver> {

@@ -11,6 +11,8 @@ mod job;
 mod messages;
 mod odata;
 mod origin;
+mod provisioning;
+mod query;
 mod read;
 mod request;
 pub(crate) mod resources;

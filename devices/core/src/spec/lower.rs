@@ -60,9 +60,9 @@ pub(crate) fn provenance(
 pub(crate) fn format_version(format: &SpannedText, place: &SpecSource<'_>) -> Result<(), Error> {
     let mut parts = format.get_ref().split('.').map(str::parse::<u16>);
     match (parts.next(), parts.next(), parts.next()) {
-        (Some(Ok(1)), Some(Ok(0 | 1)), None) => Ok(()),
+        (Some(Ok(1)), Some(Ok(0..=2)), None) => Ok(()),
         (Some(Ok(major @ 1..)), Some(Ok(minor)), None) => {
-            let what = format!("format {major}.{minor} is newer than this program, which reads 1.1");
+            let what = format!("format {major}.{minor} is newer than this program, which reads 1.2");
             Err(place.error(format, what, Some("install a newer fencelab".to_owned())))
         }
         _ => Err(place.error(

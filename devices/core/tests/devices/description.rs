@@ -66,7 +66,7 @@ fn errors_have_place_and_hint() {
         assert!(error.contains(wanted), "{face}\n{error}");
     }
     assert!(error("format = \"2.0\"").contains("missing field"));
-    assert!(error(&toml("").replace("1.0", "1.2")).contains("is newer than this program"));
+    assert!(error(&toml("").replace("1.0", "1.3")).contains("is newer than this program"));
     assert!(error(&toml("").replace("1.0", "0.9")).contains("is not a known version"));
     assert!(error(&toml("").replace("from = [\"this test\"]", "from = []")).contains("without a source"));
     assert!(error(&toml("").replace("{ name = \"system\" }", "")).contains("0 plugs"));

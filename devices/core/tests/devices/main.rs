@@ -1,6 +1,7 @@
 //! The tests of the emulated devices that need no other program. They are one program, which builds much faster than one for each file.
 
 mod batches;
+mod boot_flags;
 mod classifiers;
 mod console;
 mod console_fuzz_corpus;

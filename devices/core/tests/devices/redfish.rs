@@ -2,6 +2,7 @@
 
 mod advertised;
 mod provisioning;
+mod vendors;
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -219,7 +220,11 @@ fn a_task_runs_until_the_plug_has_moved() {
 #[test]
 fn each_quirk_fits_a_device_of_its_protocol() {
     for quirk in Quirk::all() {
-        let id = if quirk.face == "redfish" { "generic/redfish" } else { "hpe/ilo2-ribcl" };
+        let id = match quirk.face {
+            "redfish" => "generic/redfish",
+            "ipmi" => "generic/ipmi-2.0",
+            _ => "hpe/ilo2-ribcl",
+        };
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../transcripts/corpus").join(id);
         let shape = format!("quirk={}", quirk.name).parse().unwrap();
         DeviceSpec::load_shaped(&folder, &shape).unwrap_or_else(|error| panic!("{}: {error}", quirk.name));

@@ -39,7 +39,7 @@ impl NodePower {
         for outlet in supplies.outlets() {
             with_plant(devices, outlet, |plant, _| {
                 // The cluster asks for the commands, and need not be woken.
-                plant.drive(outlet.plug, Waker::noop().clone());
+                plant.drive(outlet.plug, Waker::noop().clone(), |_| false);
                 plant.confirm(outlet.plug, Power::On);
             });
         }

@@ -5,10 +5,10 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use fencelab_base::process::ProcessGroup;
-use fencelab_devices::{BootOverride, Power};
+use fencelab_devices::{BootDevice, BootOverride, MediaImage, Power};
 
-use super::boot_order;
 use super::process::MachineProcess;
+use super::{boot_order, cd_drive};
 
 /// How long a command may take.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
@@ -37,6 +37,9 @@ pub(super) struct MachineBackend {
     start_from_file: Option<[String; 2]>,
     /// The override for the next start.
     pub(super) boot: Option<BootOverride>,
+    /// The image for the next start.
+    pub(super) image: Option<MediaImage>,
+    is_container: bool,
     process: Option<MachineProcess>,
     is_domain: bool,
     /// When it was last switched.
@@ -76,6 +79,7 @@ impl std::str::FromStr for MachineBackend {
                     ["shutdown", "inject-nmi"].map(|verb| Some(format!("{lookup}{}", virsh(verb))));
             }
             Some((engine @ ("docker" | "podman"), name)) => {
+                backend.is_container = true;
                 let container = |verb| format!(r#"{engine} container {verb} -- "$1""#);
                 (backend.name, backend.on) = (name.to_owned(), container("start"));
                 // A container that is paused, restarting or in a state that we do not know may still come back.
@@ -119,6 +123,17 @@ impl MachineBackend {
             return;
         }
         (self.status, self.is_domain) = (Some(status.to_owned()), false);
+    }
+
+    /// Returns the test for the images that can reach the machine.
+    pub(super) fn image_filter(&self) -> fn(&MediaImage) -> bool {
+        if self.is_container {
+            |_| false
+        } else if self.start_from_file.is_some() {
+            |image| image.location().is_some_and(|location| cd_drive::can_read(&location))
+        } else {
+            |image| image.location().is_some()
+        }
     }
 
     /// Like [`Self::power`], but cheaper, and up to half a second out of date.
@@ -182,13 +197,19 @@ impl MachineBackend {
 
     /// Runs the command that switches the machine on, and returns its exit code.
     fn start(&self) -> Result<i32, String> {
-        let (Some([describe, create]), Some(boot)) = (&self.start_from_file, self.boot) else {
+        let Some([describe, create]) = &self.start_from_file else {
             return self.run_with(&self.on, &self.boot_variables());
         };
-        let Some(first) = boot_order::libvirt_name(boot.device) else {
-            tracing::warn!("the domain {} has no {}, and starts as usual", self.name, boot.device.name());
+        let device = self.boot.map(|boot| boot.device);
+        let first = device.and_then(boot_order::libvirt_name);
+        if let (Some(device), None) = (device, first) {
+            tracing::warn!("the domain {} has no {}, and starts as usual", self.name, device.name());
+        }
+        let image = self.image.as_ref().and_then(MediaImage::location);
+        if first.is_none() && image.is_none() {
             return self.run(&self.on);
-        };
+        }
+
         // The description may hold passwords, so only we may read the file.
         let no_file = |error| format!("cannot use a temporary file for its boot order: {error}");
         let file = tempfile::NamedTempFile::new().map_err(no_file)?;
@@ -197,17 +218,30 @@ impl MachineBackend {
             0 => {}
             code => return Ok(code),
         }
-        let description = std::fs::read_to_string(file.path()).map_err(no_file)?;
-        let changed = boot_order::starting_from(&description, first)?;
+        let mut changed = std::fs::read(file.path()).map_err(no_file)?;
+        if let Some(first) = first {
+            changed = boot_order::starting_from(&String::from_utf8_lossy(&changed), first)?;
+        }
+        if let Some(image) = image {
+            changed =
+                cd_drive::add(&String::from_utf8_lossy(&changed), &image, device == Some(BootDevice::Cd))?;
+        }
         file.as_file().set_len(0).and_then(|()| file.as_file().write_all(&changed)).map_err(no_file)?;
         self.run_with(create, &variables)
     }
 
-    /// Returns the variables that tell a command how to start. They are empty without an override.
-    fn boot_variables(&self) -> [(&'static str, String); 2] {
+    /// Returns the variables that tell a command how to start. They are empty without an override or an image.
+    fn boot_variables(&self) -> [(&'static str, String); 5] {
         let device = self.boot.map_or("", |boot| boot.device.name());
         let mode = self.boot.map_or("", |boot| if boot.is_uefi { "uefi" } else { "legacy" });
-        [("FENCELAB_BOOT_DEVICE", device.to_owned()), ("FENCELAB_BOOT_MODE", mode.to_owned())]
+        let MediaImage { url, user, password } = self.image.clone().unwrap_or_default();
+        [
+            ("FENCELAB_BOOT_DEVICE", device.to_owned()),
+            ("FENCELAB_BOOT_MODE", mode.to_owned()),
+            ("FENCELAB_IMAGE", url),
+            ("FENCELAB_IMAGE_USER", user),
+            ("FENCELAB_IMAGE_PASSWORD", password),
+        ]
     }
 
     /// Asks the machine to shut down, and returns whether there is a way to ask.

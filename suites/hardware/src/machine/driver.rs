@@ -76,9 +76,10 @@ impl Machine {
         synced.map_err(input_error)?;
 
         // From now on, each order for a plug wakes the driver's thread.
+        let takes_image = driver.backend.image_filter();
         let thread = thread::spawn(move || driver.run());
         let waker = clock::thread_waker(thread.thread().clone());
-        cords.iter().for_each(|cord| cord.with(|plant| plant.drive(cord.index, waker.clone())));
+        cords.iter().for_each(|cord| cord.with(|plant| plant.drive(cord.index, waker.clone(), takes_image)));
         waker.wake();
         Ok(handle)
     }
@@ -184,6 +185,8 @@ impl MachineDriver {
         let switch = self.cords.iter().find(|cord| cord.is_switch && power == Power::On);
         let boot = switch.and_then(|cord| cord.with(|plant| plant.boot_override(cord.index)));
         self.backend.boot = boot;
+        self.backend.image =
+            self.cords.iter().find_map(|cord| cord.with(|plant| plant.image(cord.index).cloned()));
         self.backend.set(power)?;
         if let Some(cord) = switch
             && boot.is_some_and(|boot| !boot.is_persistent)

@@ -4,6 +4,7 @@ mod app;
 pub(super) mod boot_options;
 mod builtin;
 mod chassis;
+mod configuration;
 pub(crate) mod inventory;
 mod job;
 mod nodes;
@@ -301,15 +302,18 @@ impl Bmc {
         if !is_carried_out {
             return IpmiOutcome { response: None, progress };
         }
+        boot_options::note_request(now, request, plug, context.plant);
         let reset_by_fault = progress.reset;
         let faults = progress.answer_faults(&FAULTS, context);
         if let Some(error) = AnswerFault::find_error(&faults).and_then(completion) {
             return IpmiOutcome::new(request.answer(error, Vec::new()), progress);
         }
 
-        // The fault `error-with-body` needs the usual answer without its effects, so they are undone below.
+        // A rule, a fault or the recording may refuse the command after all. Its effects are then undone below.
         let saved_settings = self.controller.memory.clone();
-        let of_job = self.ask_job(request);
+        let saved_boot = context.plant.boot_state(plug);
+        let mut of_job = self.ask_job(request);
+        of_job.response.take_if(|_| boot_options::reads_expired(now, request, plug, context.plant));
         progress.delay = of_job.delay;
         let rule = if of_job.response.is_some() {
             None
@@ -345,9 +349,13 @@ impl Bmc {
         let lies = progress.lies(context);
         rules::apply_false_reports(&lies, spec, id, (context.plant, plug), &mut response, &mut command);
         rules::apply_answer_faults(&faults, &mut response, &mut command);
-        if AnswerFault::find_error_with_body(&faults).is_some() {
-            // The answer has the data of a success, but the command must have no effect.
+        let is_error_with_body = AnswerFault::find_error_with_body(&faults).is_some();
+        // A refused command must have no effect, even if the answer has the data of a success.
+        if is_error_with_body || !response.completion.is_ok() {
             self.controller.memory = saved_settings;
+            context.plant.change_boot_state(plug, |boot| *boot = saved_boot);
+        }
+        if is_error_with_body {
             progress.reset = reset_by_fault;
         }
 
@@ -355,6 +363,7 @@ impl Bmc {
         if let Some(command) = command {
             if response.completion.is_ok() {
                 context.rules.note_order(now, op, plug);
+                context.plant.note_accepted(now, plug, command);
             }
             progress.switch(plug, command, OrderHandling::from_rule(rule), context);
         }

@@ -156,7 +156,11 @@ pub fn command_name(id: CommandId) -> Cow<'static, str> {
 
 /// Returns the privilege that a session needs for the command. OEM and unknown commands need the level User.
 pub(crate) fn needed_privilege(id: CommandId) -> Privilege {
-    Privilege::from(row(id).map_or(USER, |(_, privilege)| *privilege))
+    // These change the users or the serial console, and have no name in descriptions.
+    let configures = matches!((id.netfn, id.cmd), (0x06, 0x43 | 0x45 | 0x47) | (0x0c, 0x21));
+    Privilege::from(
+        row(id).map_or(if configures { ADMINISTRATOR } else { USER }, |(_, privilege)| *privilege),
+    )
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use super::address::{self, ACCOUNTS, CHASSIS, ROOT, ResourceTree, SESSION_SERVIC
 use super::described::{PlugKind, RedfishFace};
 use super::routes::{self, ServiceRoutes};
 use super::topology::{self, shown_power};
-use super::{gaps, tree};
+use super::{gaps, query, tree};
 use crate::plant::Power;
 
 /// The constant part of a Redfish service.
@@ -20,7 +20,7 @@ pub(super) struct ServiceContent {
     pub(super) routes: ServiceRoutes,
     /// The address of each of the description's systems.
     pub(super) systems: Vec<String>,
-    /// The addresses of recorded resources, by their spelling in small letters.
+    /// The addresses at which the case does not matter, by their spelling in small letters.
     by_lowercase: BTreeMap<String, String>,
 }
 
@@ -67,20 +67,25 @@ impl ServiceContent {
         add_serial(face, &systems, &mut tree);
         add_chassis_readings(face, &plugs, &mut tree);
         let resets = (face.states_resets || face.resources.is_none()).then_some(face.resets.as_slice());
-        let by_lowercase = if face.resources.is_some() {
-            tree.keys().map(|path| (path.to_ascii_lowercase(), path.clone())).collect()
-        } else {
-            BTreeMap::new()
-        };
         let mut routes = ServiceRoutes::new(&tree, &plugs, resets);
+        let ignores_case = face.provisioning.ignores_case;
+        let resources = tree.keys().filter(|_| ignores_case || face.resources.is_some());
+        let targets = routes.targets().filter(|_| ignores_case);
+        let by_lowercase =
+            resources.chain(targets).map(|path| (path.to_ascii_lowercase(), path.clone())).collect();
         // A board looks like a second machine, and only the description says that it is a part of the first.
         routes.followers.extend(face.boards.iter().map(|id| (format!("{}/{id}", address::SYSTEMS), vec![0])));
         Self { routes, tree: Arc::new(tree), systems, by_lowercase }
     }
 
-    /// Returns the address that a request is for. Some services ignore the case, and their own links rely on that.
+    /// Returns the address that a request is for.
     pub(super) fn resolve(&self, target: &str) -> String {
-        let path = address::from_target(target);
+        let path = self.spelled(address::from_target(target));
+        query::only_member(&self.tree, target, &path).map_or(path, |member| self.spelled(member))
+    }
+
+    /// Returns the service's own spelling of an address. Some services ignore the case, and their own links rely on that.
+    pub(super) fn spelled(&self, path: String) -> String {
         if self.by_lowercase.is_empty()
             || self.tree.contains_key(&path)
             || self.routes.find_action(&path).is_some()
@@ -110,9 +115,8 @@ fn recorded(face: &RedfishFace, resources: &ResourceTree, plugs: &[String]) -> R
     if let Some(Value::Object(service)) = tree.get_mut(SESSION_SERVICE) {
         service.entry("Sessions").or_insert_with(|| link(&live_collections[0]));
     }
-    if let Some(Value::Object(root)) = tree.get_mut(ROOT) {
-        // Query parameters are not supported.
-        root.shift_remove("ProtocolFeaturesSupported");
+    if let Some(root) = tree.get_mut(ROOT) {
+        query::limit_features(root);
     }
     tree
 }

@@ -12,6 +12,7 @@ use crate::plant::PowerCommand;
 use crate::protocol::http::habits::ServerHabits;
 use crate::protocol::redfish::address::{CHASSIS, SYSTEMS};
 use crate::protocol::redfish::content::ContentCache;
+use crate::protocol::redfish::provisioning::Provisioning;
 use crate::rule::{DeviceRule, WireState};
 
 /// The description of a Redfish service: its systems, and the ways in which it differs from other services.
@@ -35,6 +36,7 @@ pub struct RedfishFace {
     pub(crate) groups: Vec<(String, Vec<usize>)>,
     pub(crate) identity: ServiceIdentity,
     pub(crate) properties: GivenProperties,
+    pub(crate) provisioning: Provisioning,
     pub(crate) content: ContentCache,
     /// The resources of a real service by URI, which replace the default ones.
     pub resources: Option<Arc<BTreeMap<String, Value>>>,

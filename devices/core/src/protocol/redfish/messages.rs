@@ -14,6 +14,10 @@ const MESSAGES: &[(&str, &str)] = &[
     ("ActionParameterValueConflict", "The action cannot be done with this value now."),
     ("ActionParameterValueNotInList", "The action does not take this value."),
     ("ActionParameterValueTypeError", "A parameter of the action has the wrong type."),
+    (
+        "CouldNotEstablishConnection",
+        "The image cannot reach the real machine. A machine takes one CD from a server's URL, a libvirt domain only over HTTP or FTP without a login, and a container none.",
+    ),
     ("GeneralError", GENERAL),
     ("InsufficientPrivilege", "The role of this user does not allow it."),
     ("InternalError", "The service has failed."),
@@ -28,10 +32,13 @@ const MESSAGES: &[(&str, &str)] = &[
     ("PropertyValueError", "A property is missing, or its value cannot be used."),
     ("PropertyValueNotInList", "A property does not take this value."),
     ("PropertyValueTypeError", "The value of a property has the wrong type."),
+    ("PropertyUnknown", "The emulated service does not have this property."),
     ("QueryNotSupported", "The service does not support this query."),
+    ("ResourceInUse", "A job is already scheduled for these settings."),
     ("ResourceMissingAtURI", "There is no resource at this address."),
     ("ServiceTemporarilyUnavailable", "The service is busy; try again later."),
     ("SessionLimitExceeded", "There are as many sessions as there may be."),
+    ("Success", "The request has succeeded."),
 ];
 
 /// Returns the text for the id of a message.
@@ -42,13 +49,14 @@ pub(super) fn text(id: &str) -> &'static str {
 /// The address of the registry itself, which is a document and not a resource.
 pub(super) const REGISTRY: &str = "/redfish/v1/Registries/Base/Base.json";
 
-/// Returns the collection of registries and its only member.
-pub(super) fn resources() -> [Value; 2] {
+/// Returns the collection of registries and the member for the messages. `other` is the address of a further member.
+pub(super) fn resources(other: Option<String>) -> [Value; 2] {
     let file = format!("{ROOT}/Registries/Base");
+    let members = Vec::from_iter(std::iter::once(file.clone()).chain(other));
     let more = json!({"Registry": "Base.1.18", "Languages": ["en"], "Location": [{"Language": "en", "Uri": REGISTRY}]});
     [
         resource(&file, "MessageRegistryFile.v1_1_3.MessageRegistryFile", "Base", "Base Messages", more),
-        collection(&format!("{ROOT}/Registries"), "MessageRegistryFile", "Registries", &[file]),
+        collection(&format!("{ROOT}/Registries"), "MessageRegistryFile", "Registries", &members),
     ]
 }
 

@@ -64,6 +64,7 @@ pub(crate) fn face(
             firmware: device.firmware.clone(),
         },
         properties: raw.properties.clone(),
+        provisioning: raw.provisioning.clone(),
         content: ContentCache::default(),
         resources: raw.resources.as_ref().map(|name| resources(name, place)).transpose()?.map(Arc::new),
         chassis: id(&raw.chassis)?,

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::actions::RESET_TYPE;
 use super::described::{RedfishFace, ResetType};
+use super::query;
 use super::routes::{ActionEffect, ActionRoute, PowerRoute};
 use crate::fault::RequestKind;
 
@@ -47,7 +48,9 @@ impl RedfishTarget {
                         (chosen, _) => chosen,
                     });
             }
-            None if is_read && system.is_some() => target.op = RequestKind::Status,
+            None if is_read && system.is_some() && !query::leaves_out_power(&request.target) => {
+                target.op = RequestKind::Status
+            }
             None if !is_read
                 && content.routes.find_sessions(&path).is_some()
                 && !face.has_recorded_write_to(&path) =>

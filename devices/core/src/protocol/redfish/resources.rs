@@ -173,10 +173,8 @@ impl RedfishResources {
         }
 
         // Features that the recorded service advertises, but that are not emulated.
-        if tree.get(ROOT).is_some_and(|root| root.get("ProtocolFeaturesSupported").is_some()) {
-            warnings.push(
-                "queries such as $expand are not emulated, so the root does not advertise them".to_owned(),
-            );
+        if tree.get(ROOT).is_some_and(|root| root["ProtocolFeaturesSupported"]["FilterQuery"] == true) {
+            warnings.push("the query $filter is not emulated, so the root does not advertise it".to_owned());
         }
         if !routes.unplayed.is_empty() {
             let names: Vec<String> = routes.unplayed.into_iter().collect();

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::actions::{
-    self, CHASSIS_RESET, EJECT_MEDIA, INSERT_MEDIA, ListedAction, MANAGER_RESET, PowerAction, RESET_TYPE,
-    SYSTEM_RESET,
+    self, CHASSIS_RESET, DELETE_JOBS, EJECT_MEDIA, IMPORT_CONFIGURATION, INSERT_MEDIA, ListedAction,
+    MANAGER_RESET, PowerAction, RESET_TYPE, SYSTEM_RESET,
 };
 use super::address::{self, ROOT, ResourceTree, SESSION_SERVICE, SESSIONS, SYSTEMS};
 use super::described::{RESETS, ResetType, usual_resets};
@@ -27,6 +27,10 @@ pub(super) struct ServiceRoutes {
     pub(super) followers: BTreeMap<String, Vec<usize>>,
     /// The plug of each resource that takes the pending settings of a system.
     pub(super) settings: BTreeMap<String, usize>,
+    /// The BIOS that each resource with pending attributes belongs to.
+    pub(super) bios_settings: BTreeMap<String, String>,
+    /// The addresses of Dell's collection of jobs.
+    pub(super) jobs: Vec<String>,
     /// The actions and values that are listed, but cannot be played.
     pub(super) unplayed: BTreeSet<String>,
 }
@@ -52,6 +56,8 @@ pub(super) enum ActionEffect {
     },
     InsertMedia,
     EjectMedia,
+    DeleteJobs,
+    ImportConfiguration,
     /// It is listed, but not emulated.
     Unplayed,
 }
@@ -115,6 +121,17 @@ impl ServiceRoutes {
             routes.settings.extend(settings.into_iter().flatten().map(|settings| (settings, plug)));
         }
 
+        for (uri, resource) in tree {
+            match address::schema(resource) {
+                Some("Bios") => {
+                    let settings = address::linked(resource, "/@Redfish.Settings/SettingsObject").pop();
+                    routes.bios_settings.extend(settings.filter(|it| it != uri).map(|it| (it, uri.clone())));
+                }
+                Some("DellJobCollection") => routes.jobs.push(uri.clone()),
+                _ => {}
+            }
+        }
+
         // Other resources, such as a chassis, may show the power of the plugs in them.
         for (uri, resource) in tree.iter().filter(|(uri, _)| !plugs.contains(uri)) {
             let followed = builder.topology.followed_plugs(uri, resource, plugs);
@@ -145,6 +162,10 @@ impl ServiceRoutes {
                     .insert(format!("{name} of {resource} at {target}, which belongs to another resource"));
             }
         }
+    }
+
+    pub(super) fn targets(&self) -> impl Iterator<Item = &String> {
+        self.targets.keys()
     }
 
     /// Returns the index of the action at an address.
@@ -197,6 +218,8 @@ impl<'a> RouteBuilder<'a> {
             (None, MANAGER_RESET) => self.restart(action, listed.as_deref()),
             (None, INSERT_MEDIA) => ActionEffect::InsertMedia,
             (None, EJECT_MEDIA) => ActionEffect::EjectMedia,
+            (None, DELETE_JOBS) => ActionEffect::DeleteJobs,
+            (None, IMPORT_CONFIGURATION) => ActionEffect::ImportConfiguration,
             (None, _) => ActionEffect::Unplayed,
         };
         let listed: Vec<String> = listed.into_iter().flatten().map(str::to_owned).collect();
@@ -211,7 +234,10 @@ impl<'a> RouteBuilder<'a> {
                 unplayed.extend(refused.map(|value| format!("{} with {value}", action.name)));
             }
             ActionEffect::Unplayed => drop(unplayed.insert(action.name.to_owned())),
-            ActionEffect::InsertMedia | ActionEffect::EjectMedia => {}
+            ActionEffect::InsertMedia
+            | ActionEffect::EjectMedia
+            | ActionEffect::DeleteJobs
+            | ActionEffect::ImportConfiguration => {}
         }
         ActionRoute { resource: action.resource.to_owned(), listed, effect }
     }

@@ -1,12 +1,15 @@
 //! The emulated Redfish service, which routes requests and applies rules and faults to the answers.
 
 mod answer;
+mod bios;
 mod boot;
 mod changes;
+mod dell;
 mod events;
 mod identity;
 mod job;
 mod logins;
+mod media;
 mod power;
 mod tasks;
 
@@ -32,6 +35,7 @@ use crate::protocol::redfish::address::{self, ACCOUNTS, ROOT, ResourceTree, SESS
 use crate::protocol::redfish::described::{RedfishChange, RedfishFace, RedfishMatch};
 use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::job::RedfishStep;
+use crate::protocol::redfish::query::Query;
 use crate::protocol::redfish::request::RedfishTarget;
 use crate::protocol::redfish::routes::{ActionEffect, ActionRoute};
 use crate::protocol::redfish::{messages, odata, tree};
@@ -50,6 +54,9 @@ pub(crate) struct RedfishService {
     tree: Arc<ResourceTree>,
     number: identity::DeviceNumber,
     boots: boot::BootStore,
+    bios: bios::PendingStore,
+    /// The number of Dell's jobs so far.
+    job_count: u64,
     logins: AccountStore,
     tasks: tasks::TaskStore,
     job: Option<JobProgress<RedfishStep>>,
@@ -140,6 +147,8 @@ impl RedfishService {
             tree: Arc::clone(&face.content().tree),
             number: identity::DeviceNumber::new(random),
             boots: boot::BootStore::default(),
+            bios: bios::PendingStore::new(),
+            job_count: 0,
             logins: AccountStore::new(credentials, face),
             tasks: tasks::TaskStore::default(),
             job: face.job.as_ref().map(|job| JobProgress::new(&job.script)),
@@ -256,6 +265,9 @@ impl RedfishService {
         {
             response = self.tasks.start(*plug);
         }
+        if face.provisioning.confirms_actions && response.status == 204 && target.action(&face).is_some() {
+            response = answer::success(200);
+        }
         for (plug, command) in commands {
             if response.status < 400 {
                 context.rules.note_order(now, target.op, plug);
@@ -291,13 +303,19 @@ impl RedfishService {
         if request.headers.get("odata-version").is_some_and(|version| version != "4.0") {
             return answer::error(412, "PreconditionFailed").into();
         }
-        if let Some(status) = query_refusal(&request.target) {
-            return answer::error(status, "QueryNotSupported").into();
-        }
+        let query = match Query::parse(&request.target, is_read, &self.tree) {
+            Ok(query) => query,
+            Err(status) => return answer::error(status, "QueryNotSupported").into(),
+        };
+        self.apply_bios_settings(context.plant);
         if face.redirects && request.target == ROOT {
             return answer::redirect().into();
         }
-        if is_read && let Some(response) = self.open_to_all(&path, context.plant) {
+        // An expanded root would show resources that need a login.
+        if is_read
+            && !query.expands()
+            && let Some(response) = self.open_to_all(&path, &query, context.plant)
+        {
             return response.into();
         }
         if let Some(sessions) = face.content().routes.find_sessions(&path)
@@ -313,7 +331,7 @@ impl RedfishService {
             Some(route) if request.method == "POST" => self.act(route, target, request, &user, context.plant),
             // Some crawls have a resource at the target of an action.
             Some(_) if !is_read || !self.tree.contains_key(&path) => not_allowed("POST").into(),
-            _ if is_read => self.read(now, &path, request, context.plant),
+            _ if is_read => self.read(now, &path, request, &query, context.plant),
             _ => self.write(now, &path, request, &user, context.plant).into(),
         }
     }
@@ -325,7 +343,7 @@ impl RedfishService {
         target: RedfishTarget,
         request: &Request,
         user: &AuthenticatedUser,
-        plant: &Plant,
+        plant: &mut Plant,
     ) -> UsualAnswer {
         let is_manager = matches!(route.effect, ActionEffect::RestartManager { .. });
         if !user.may(if is_manager { "ConfigureManager" } else { "ConfigureComponents" }) {
@@ -340,8 +358,10 @@ impl RedfishService {
             (ActionEffect::RestartManager { provides_service, .. }, _) => {
                 UsualAnswer { restarts: *provides_service, ..answer::common(Response::new(204)).into() }
             }
-            (ActionEffect::InsertMedia, _) => self.insert_media(&route.resource, &request.body).into(),
-            (ActionEffect::EjectMedia, _) => self.eject_media(&route.resource).into(),
+            (ActionEffect::InsertMedia, _) => self.insert_media(&route.resource, &request.body, plant).into(),
+            (ActionEffect::EjectMedia, _) => self.eject_media(&route.resource, plant).into(),
+            (ActionEffect::DeleteJobs, _) => self.delete_jobs(&request.body).into(),
+            (ActionEffect::ImportConfiguration, _) => self.import_configuration(&request.body, plant).into(),
             (ActionEffect::Unplayed | ActionEffect::Switch(_), _) => {
                 answer::error(400, "ActionNotSupported").into()
             }
@@ -349,11 +369,13 @@ impl RedfishService {
     }
 
     /// Answers the requests that need no login (DMTF DSP0266, 13.2).
-    fn open_to_all(&self, path: &str, plant: &Plant) -> Option<Response> {
+    fn open_to_all(&self, path: &str, query: &Query, plant: &Plant) -> Option<Response> {
         match path.strip_prefix("/redfish")? {
             "" => Some(answer::resource(200, &json!({"v1": format!("{ROOT}/")}))),
             "/v1" => {
-                self.current(ROOT, plant).map(|root| with_allow("GET, HEAD", answer::resource(200, &root)))
+                let mut root = self.current(ROOT, plant)?;
+                query.apply(&mut root, &|_| None);
+                Some(with_allow("GET, HEAD", answer::resource(200, &root)))
             }
             "/v1/odata" => Some(answer::resource(200, &odata::service_document(&self.tree))),
             "/v1/$metadata" => {
@@ -382,7 +404,14 @@ impl RedfishService {
         Some(resource)
     }
 
-    fn read(&mut self, now: Duration, path: &str, request: &Request, plant: &Plant) -> UsualAnswer {
+    fn read(
+        &mut self,
+        now: Duration,
+        path: &str,
+        request: &Request,
+        query: &Query,
+        plant: &Plant,
+    ) -> UsualAnswer {
         if self.face.has_tasks
             && let Some(response) = self.tasks.read(path, plant)
         {
@@ -399,9 +428,19 @@ impl RedfishService {
             let skip = request.target.split_once("?skip=").and_then(|(_, skip)| skip.parse().ok());
             tree::page(&mut resource, path, skip.unwrap_or(0), size);
         }
-        let mut response = with_allow(self.methods(path), answer::resource(200, &resource));
+        let mut response = answer::resource(200, &resource);
+        if !query.is_empty() {
+            // The tag stays that of the whole resource, which a later `If-Match` is compared with.
+            let logins = self.logins.resources(now, sessions.unwrap_or(SESSIONS));
+            query.apply(&mut resource, &|uri| {
+                let uri = self.face.content().spelled(uri.to_owned());
+                self.current(&uri, plant).or_else(|| logins.get(&uri).cloned())
+            });
+            response.body = resource.to_string().into_bytes();
+        }
+        response = with_allow(self.methods(path), response);
         let tag = response.headers.get("etag").unwrap_or_default();
-        if request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {
+        if !query.expands() && request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {
             response = answer::common(Response::new(304)).with_header("ETag", tag);
         }
         UsualAnswer { resource: Some(resource), ..response.into() }
@@ -414,6 +453,8 @@ impl RedfishService {
             Some(_) => "GET, HEAD, DELETE",
             None if path == ACCOUNTS => "GET, HEAD, POST",
             None if path.starts_with(ACCOUNTS) => "GET, HEAD, PATCH, DELETE",
+            None if self.is_job_list(path) => "GET, HEAD, POST",
+            None if self.is_job_list(address::parent(path)) => "GET, HEAD, DELETE",
             None if self.is_writable(path) => "GET, HEAD, PATCH",
             None => "GET, HEAD",
         }
@@ -433,6 +474,12 @@ impl RedfishService {
                 return answer::error(403, "InsufficientPrivilege");
             }
             return self.patch(path, request, plant);
+        }
+        if self.is_job_list(path) || self.is_job_list(address::parent(path)) {
+            if !user.may("ConfigureComponents") {
+                return answer::error(403, "InsufficientPrivilege");
+            }
+            return self.write_job(path, request, plant);
         }
         let sessions = self.face.content().routes.find_sessions(path);
         let is_sessions = sessions == Some(path);
@@ -547,19 +594,6 @@ impl RedfishService {
         response.body.splice(..0, fields.before.bytes());
         fields.headers.iter().for_each(|(name, value)| response.headers.push(name, value));
     }
-}
-
-/// Returns the error status for a query that a service must refuse (DMTF DSP0266, 7.3): a parameter that
-/// begins with `$`, none of which is supported, or a value where none is allowed.
-fn query_refusal(target: &str) -> Option<u16> {
-    let parameters = target.split_once('?')?.1.split('&');
-    parameters.into_iter().find_map(|parameter| {
-        let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-        match name {
-            "only" | "excerpt" if !value.is_empty() => Some(400),
-            _ => (name.starts_with('$') || name.starts_with("%24")).then_some(501),
-        }
-    })
 }
 
 /// Returns whether `If-Match` or `If-None-Match` names this version of a resource (RFC 9110, 13.1).

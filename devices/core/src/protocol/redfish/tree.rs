@@ -1,5 +1,7 @@
 //! Builds the constant resources of a described Redfish service. The service fills in the changing parts for each request.
 
+mod bios;
+mod media;
 mod outlets;
 mod systems;
 
@@ -10,6 +12,7 @@ use super::address::{
     self, ACCOUNTS, CHASSIS, MANAGERS, ROLES, ROOT, ResourceTree, SESSION_SERVICE, TASKS, link,
 };
 use super::described::{PlugKind, RedfishFace, ResetType, ResetsIn};
+use super::provisioning::DriveOwner;
 
 /// The least number of characters of a new password.
 pub(super) const PASSWORD_LENGTH: usize = 8;
@@ -88,17 +91,34 @@ pub(super) fn described(face: &RedfishFace) -> ResourceTree {
         PlugKind::Slot => add_slots(face, &mut resources),
     }
     resources.extend(logins(face, &face.sessions_at));
-    resources.extend(super::messages::resources());
+    let bios_registry = bios::add_registry_file(face, &mut resources);
+    resources.extend(super::messages::resources(bios_registry));
     if face.has_tasks {
         let more =
             json!({"ServiceEnabled": true, "CompletedTaskOverWritePolicy": "Oldest", "Tasks": link(TASKS)});
         let kind = "TaskService.v1_2_0.TaskService";
         resources.push(resource(&format!("{ROOT}/TaskService"), kind, "TaskService", "Task Service", more));
     }
+    add_more(face, &mut resources);
     if face.has_trailing_slashes {
         resources.iter_mut().for_each(add_slashes);
     }
     by_address(resources).collect()
+}
+
+/// Adds the further resources of a description.
+fn add_more(face: &RedfishFace, resources: &mut Vec<Value>) {
+    for (path, properties) in &face.provisioning.more {
+        let uri = format!("{ROOT}/{path}");
+        let id = address::last_segment(&uri);
+        let mut added = json!({"@odata.id": uri, "Name": id});
+        match properties.get("Members").and_then(Value::as_array) {
+            Some(members) => added["Members@odata.count"] = members.len().into(),
+            None => added["Id"] = id.into(),
+        }
+        join(&mut added, properties);
+        resources.push(added);
+    }
 }
 
 /// Ends every link in a value with a slash.
@@ -237,7 +257,8 @@ fn add_manager(face: &RedfishFace, resources: &mut Vec<Value>) {
     // Older clients look for virtual media only here, where it cannot tell several systems apart.
     let mut machines = face.systems.iter().filter(|system| system.plug.is_some());
     if let (PlugKind::System, Some(only), None) = (face.plug_kind, machines.next(), machines.next()) {
-        manager["VirtualMedia"] = link(&systems::media_uri(only));
+        let own = media::add(face, DriveOwner::Manager, &uri, resources);
+        manager["VirtualMedia"] = own.unwrap_or_else(|| link(&media::collection_uri(&only.address)));
     }
     join(&mut manager, &face.properties.manager);
     resources.extend([manager, collection(MANAGERS, "Manager", "Managers", &[uri])]);

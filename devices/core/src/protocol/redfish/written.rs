@@ -8,6 +8,7 @@ use toml::Spanned;
 
 use crate::protocol::http::habits::ServerHabits;
 use crate::protocol::redfish::described::GivenProperties;
+use crate::protocol::redfish::provisioning::Provisioning;
 use crate::spec::raw::SpannedText;
 use crate::spec::raw::rule::{RawRule, RawState, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
@@ -26,6 +27,8 @@ pub(crate) struct RawRedfishFace {
     pub(crate) groups: Vec<RawOutletGroup>,
     #[serde(default)]
     pub(crate) properties: GivenProperties,
+    #[serde(default)]
+    pub(crate) provisioning: Provisioning,
     #[serde(default)]
     pub(crate) trailing_slashes: bool,
     #[serde(default)]

@@ -23,6 +23,7 @@ const RACK_REDFISH: usize = 2;
 // A BMC on its own has two endpoints, of which the first is IPMI.
 const BMC_ENDPOINT_COUNT: usize = 2;
 const BMC_IPMI: usize = 0;
+const BMC_REDFISH: usize = 1;
 
 /// Runs one of ClusterLabs' agents, and returns its exit code.
 fn fence(agent: &str, emulator: &EmulatorProcess, endpoint: usize, options: &str) -> i32 {
@@ -123,6 +124,32 @@ fn a_command_gets_a_one_time_boot_device_once() {
         assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o reboot"), SUCCESS);
     }
     assert_eq!(desk.read("power.log"), ",\nnetwork,uefi\n,\ncd,legacy\ncd,legacy\n");
+}
+
+/// Inserts an image with curl, and returns the status of the answer.
+fn insert_image(bmc: &EmulatorProcess, url: &str) -> String {
+    let address = bmc.faces[BMC_REDFISH].address;
+    let action = format!(
+        "https://{address}/redfish/v1/Systems/system/VirtualMedia/Cd/Actions/VirtualMedia.InsertMedia"
+    );
+    let mut curl = Command::new("curl");
+    curl.args(["-sk", "-o", "/dev/null", "-w", "%{http_code}", "-u", &format!("lab:{PASSWORD}"), &action]);
+    run(curl.args(["--json", &serde_json::json!({"Image": url}).to_string()])).stdout
+}
+
+#[test]
+fn a_command_gets_the_image_as_text() {
+    let desk = Fixture::new();
+    desk.write_program("power", "#!/bin/sh\n[ $1 = off ] || echo \"$FENCELAB_IMAGE\" >$0.log\n");
+    let power = desk.path_text("power");
+    desk.write("nodes.toml", format!("[node.a]\nplugs = ['system']\npower = '{power} {{on|off}}'"));
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path_text("nodes.toml")), BMC_ENDPOINT_COUNT);
+    let url = "http://127.0.0.1/$(id);'a.iso";
+
+    assert_eq!([url, "file:///a.iso"].map(|url| insert_image(&bmc, url)), ["204", "400"]);
+    assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o reboot"), SUCCESS);
+
+    assert_eq!(desk.read("power.log"), format!("{url}\n"));
 }
 
 #[test]

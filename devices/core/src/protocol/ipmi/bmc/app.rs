@@ -1,12 +1,9 @@
-//! The App and transport commands that clients use (IPMI 2.0 §20, §22, §23, §27).
+//! The App commands that clients use (IPMI 2.0 §20, §22, §27).
 
 use fencelab_wire::ipmi::CompletionCode;
 use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
-
-/// The completion code of Get LAN Configuration Parameters for a parameter that the BMC does not have.
-const PARAMETER_UNSUPPORTED: CompletionCode = CompletionCode(0x80);
 
 /// Answers an App command, or returns `None` if it is not known here.
 pub(super) fn answer(input: &CommandInput<'_>, memory: &mut BmcSettings) -> Option<CommandResult> {
@@ -38,8 +35,6 @@ pub(super) fn answer(input: &CommandInput<'_>, memory: &mut BmcSettings) -> Opti
         number::GET_CHANNEL_INFO => {
             channel(input, |_| vec![0x01, 0x04, 0x01, 0x80, 0xf2, 0x1b, 0x00, 0x00, 0x00])
         }
-        number::GET_USER_ACCESS => user_access(input),
-        number::GET_USER_NAME => user_name(input),
         _ => return None,
     })
 }
@@ -89,64 +84,4 @@ fn channel(
         }
         Some(_) => Err(CompletionCode::INVALID_FIELD),
     }
-}
-
-/// Get User Access (§22.27).
-fn user_access(input: &CommandInput<'_>) -> CommandResult {
-    let Some(id) = input.data.get(1).map(|byte| usize::from(byte & 0x3f)) else {
-        return Err(CompletionCode::LENGTH_INVALID);
-    };
-    let users = &input.face.users;
-    // Ids begin at 1. `user` is `None` for a slot that no user has.
-    let Some(user) = id.checked_sub(1).map(|index| users.get(index)) else {
-        return Err(CompletionCode::INVALID_FIELD);
-    };
-    let enabled = u8::try_from(users.iter().filter(|user| user.enabled).count()).unwrap_or(0x3f);
-    let max_users = u8::try_from(users.len()).unwrap_or(0x3f).max(10);
-    // Byte 2 bits 7:6: 1 = enabled, 2 = disabled; byte 4: link and messaging on, privilege.
-    let (state, access) = match user {
-        Some(user) if user.enabled => (0x40, 0x30 | u8::from(user.privilege)),
-        Some(user) => (0x80, 0x30 | u8::from(user.privilege)),
-        None if id <= usize::from(max_users) => (0x80, 0x0f),
-        None => return Err(CompletionCode::OUT_OF_RANGE),
-    };
-    Ok(vec![max_users & 0x3f, state | (enabled & 0x3f), 0x00, access])
-}
-
-/// Get User Name (§22.29). The lab's own user is called `lab` here whatever its name in the run.
-fn user_name(input: &CommandInput<'_>) -> CommandResult {
-    let Some(id) = input.data.first().map(|byte| usize::from(byte & 0x3f)) else {
-        return Err(CompletionCode::LENGTH_INVALID);
-    };
-    let Some(index) = id.checked_sub(1) else { return Err(CompletionCode::INVALID_FIELD) };
-    let name = input.face.users.get(index).map_or("", |user| user.name.as_str());
-    Ok(name.bytes().chain(std::iter::repeat(0)).take(16).collect())
-}
-
-/// Get LAN Configuration Parameters (§23.2), the few that clients print. Set is refused: nothing is configured here.
-pub(super) fn transport(input: &CommandInput<'_>) -> Option<CommandResult> {
-    if input.id.cmd != number::GET_LAN_CONFIGURATION_PARAMETERS {
-        return None;
-    }
-    let Some(parameter) = input.data.get(1) else { return Some(Err(CompletionCode::LENGTH_INVALID)) };
-    // Byte 1 of the answer is the parameter revision.
-    let value: &[u8] = match parameter {
-        // Set in progress: no.
-        0 => &[0x00],
-        // Authentication types: none, MD5, password; the same for each privilege.
-        1 => &[0x15],
-        2 => &[0x15, 0x15, 0x15, 0x15, 0x00],
-        // IP address.
-        3 => &[127, 0, 0, 1],
-        // Address source: static.
-        4 => &[0x01],
-        // MAC address: a locally administered one.
-        5 => &[0x02, 0x00, 0x00, 0x00, 0x02, 0x6f],
-        // Subnet mask.
-        6 => &[255, 0, 0, 0],
-        // Default gateway.
-        12 => &[127, 0, 0, 1],
-        _ => return Some(Err(PARAMETER_UNSUPPORTED)),
-    };
-    Some(Ok([&[0x11], value].concat()))
 }

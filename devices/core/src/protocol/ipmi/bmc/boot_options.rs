@@ -1,10 +1,20 @@
 //! Set and Get System Boot Options (IPMI 2.0 §28.12 and §28.13). The boot device is kept in the plant.
+//!
+//! The BMC clears the valid bit of the boot flags, and the persistent bit with it, unless Chassis Control starts the machine
+//! within 60 s. Any other Chassis Control restarts that countdown, and a bit of parameter 3 disables it (table 28-14).
 
-use fencelab_wire::ipmi::CompletionCode;
+use std::time::Duration;
+
+use fencelab_wire::ipmi::command::number;
+use fencelab_wire::ipmi::{CompletionCode, NetFn, Request};
 
 use super::builtin::{BmcSettings, CommandInput, CommandResult};
 use crate::plant::{BootDevice, BootOverride, Plant};
 
+/// The parameter that says when the boot flags stay valid, and its bit that disables the countdown.
+const VALID_BIT_CLEARING: u8 = 3;
+const NO_TIMEOUT: u8 = 0x08;
+const COUNTDOWN: Duration = Duration::from_secs(60);
 /// The parameter that holds the boot device (table 28-14).
 pub(crate) const BOOT_FLAGS: u8 = 5;
 /// The bits of its first byte.
@@ -47,7 +57,28 @@ pub(super) fn set(input: &CommandInput<'_>, memory: &mut BmcSettings, plant: &mu
     }
     memory.boot_options.retain(|(other, _)| *other != parameter);
     memory.boot_options.push((parameter, value.to_vec()));
+
+    let clearing = stored(memory, VALID_BIT_CLEARING).and_then(<[u8]>::first);
+    if clearing.is_some_and(|bits| bits & NO_TIMEOUT != 0) {
+        plant.change_boot_state(input.plug, |boot| boot.move_countdown(input.now, None));
+    } else if parameter == BOOT_FLAGS {
+        plant.change_boot_state(input.plug, |boot| boot.start_countdown(input.now.saturating_add(COUNTDOWN)));
+    }
     Ok(Vec::new())
+}
+
+/// Restarts the countdown if a request is Chassis Control, whatever its answer will be.
+pub(super) fn note_request(now: Duration, request: &Request, plug: usize, plant: &mut Plant) {
+    if (request.netfn, request.command) == (NetFn::CHASSIS, number::CHASSIS_CONTROL) {
+        plant.change_boot_state(plug, |boot| boot.move_countdown(now, Some(now.saturating_add(COUNTDOWN))));
+    }
+}
+
+/// Returns whether a request reads boot flags that have expired, which no recorded answer can know.
+pub(super) fn reads_expired(now: Duration, request: &Request, plug: usize, plant: &Plant) -> bool {
+    (request.netfn, request.command) == (NetFn::CHASSIS, number::GET_SYSTEM_BOOT_OPTIONS)
+        && request.data.first().is_some_and(|parameter| parameter & 0x7f == BOOT_FLAGS)
+        && plant.boot_state(plug).has_expired(now)
 }
 
 /// Returns the override that the data of a request sets, or `None` if the request is about another parameter.
@@ -83,7 +114,12 @@ pub(super) fn get(input: &CommandInput<'_>, memory: &BmcSettings, plant: &Plant)
     let is_used_up = boot.is_none()
         && value.first().is_some_and(|first| first & (VALID | PERSISTENT) == VALID)
         && plant.last_start(input.plug) != memory.start_before_boot_flags;
-    if parameter == BOOT_FLAGS && (decode(&value) != boot || is_used_up) {
+    if parameter == BOOT_FLAGS && plant.boot_state(input.plug).has_expired(input.now) {
+        // The device stays selected, so a client has to look at the valid bit.
+        if let Some(first) = value.first_mut() {
+            *first &= !(VALID | PERSISTENT);
+        }
+    } else if parameter == BOOT_FLAGS && (decode(&value) != boot || is_used_up) {
         value = encode(boot).to_vec();
     }
     Ok([&[0x01, parameter], &value[..]].concat())

@@ -6,7 +6,7 @@ use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
 use crate::face::FaceContext;
 use crate::plant::PowerCommand;
-use crate::protocol::ipmi::bmc::{Bmc, IpmbController, app, chassis, storage};
+use crate::protocol::ipmi::bmc::{Bmc, IpmbController, app, chassis, configuration, storage};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
 
@@ -20,6 +20,7 @@ pub(super) struct BmcSettings {
     pub(super) boot_options: Vec<(u8, Vec<u8>)>,
     /// When the machine had last started at the time when the boot flags were set.
     pub(super) start_before_boot_flags: Option<Duration>,
+    pub(super) configuration: configuration::Configuration,
     /// Set Watchdog Timer's six bytes.
     pub(super) watchdog: [u8; 6],
     /// The time until which Identify is on.
@@ -41,6 +42,7 @@ impl BmcSettings {
             policy: None,
             boot_options: Vec::new(),
             start_before_boot_flags: None,
+            configuration: configuration::Configuration::default(),
             watchdog: [0; 6],
             identify_until: None,
             restart_cause: 0,
@@ -93,9 +95,11 @@ impl Bmc {
                 Some(recorded) => return (recorded, None),
                 None => {
                     let answer = match request.netfn {
-                        NetFn::APP => app::answer(&input, memory),
+                        NetFn::APP => {
+                            app::answer(&input, memory).or_else(|| memory.configuration.answer_app(&input))
+                        }
                         NetFn::SENSOR | NetFn::STORAGE => storage::answer(&input, memory, context.plant),
-                        NetFn::TRANSPORT => app::transport(&input),
+                        NetFn::TRANSPORT => memory.configuration.answer_transport(&input),
                         _ => None,
                     };
                     answer.unwrap_or(Err(CompletionCode::INVALID_COMMAND))

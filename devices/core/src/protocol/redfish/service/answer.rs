@@ -60,6 +60,13 @@ pub(super) fn error_about(status: u16, message: &str, property: Option<&str>) ->
     }
 }
 
+/// Returns a success with a message.
+pub(super) fn success(status: u16) -> Response {
+    let mut info = info("Success", None);
+    info["MessageSeverity"] = "OK".into();
+    resource(status, &json!({"@Message.ExtendedInfo": [info]}))
+}
+
 /// Returns a message of the registry `Base`.
 pub(super) fn info(message: &str, property: Option<&str>) -> Value {
     let mut info = json!({

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::RedfishService;
 use super::changes::{PatchOutcome, WrongValue, check_listed};
 use crate::plant::{BootDevice, BootOverride, Plant};
+use crate::protocol::redfish::address;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::topology::is_system;
 
@@ -147,11 +148,12 @@ impl BootStore {
 }
 
 /// Checks the `Boot` of a `PATCH` against the current `system`. Returns the new override if it names any part of one, and
-/// writes its other properties into `stored`.
+/// writes its other properties into `stored`. With `target_enables`, a target alone is an override for one start.
 pub(super) fn change(
     system: &Value,
     stored: &mut Value,
     wanted: &Value,
+    target_enables: bool,
     outcome: &mut PatchOutcome,
 ) -> Result<Option<BootChoice>, WrongValue> {
     let wanted = wanted.as_object().ok_or_else(|| WrongValue::wrong_type("Boot"))?;
@@ -185,6 +187,13 @@ pub(super) fn change(
         }
         outcome.written += 1;
     }
+    if target_enables && wanted.contains_key(TARGET) && !wanted.contains_key(ENABLED) {
+        if choice.target == "None" {
+            choice.enabled = "Disabled".to_owned();
+        } else if choice.enabled == "Disabled" {
+            choice.enabled = "Once".to_owned();
+        }
+    }
     Ok([ENABLED, TARGET, MODE].iter().any(|name| wanted.contains_key(*name)).then_some(choice))
 }
 
@@ -197,6 +206,32 @@ impl RedfishFace {
 }
 
 impl RedfishService {
+    /// Sets the override of a plug, as a vendor's own property does.
+    pub(super) fn boot_from(&mut self, plug: usize, target: &str, is_once: bool, plant: &mut Plant) {
+        let system = self.face.content().systems.get(plug).and_then(|uri| self.current(uri, plant));
+        let enabled = match (target, is_once) {
+            ("None", _) => "Disabled",
+            (_, true) => "Once",
+            (_, false) => "Continuous",
+        };
+        let mode = BootChoice::shown_in(&system.unwrap_or_default()).mode;
+        self.boots.choose(
+            plug,
+            BootChoice { enabled: enabled.to_owned(), target: target.to_owned(), mode },
+            plant,
+        );
+    }
+
+    /// Returns the plug that a part such as a drive or a BIOS belongs to: that of the system around it, or else the only one.
+    pub(super) fn owning_plug(&self, path: &str) -> Option<usize> {
+        let systems = self.face.systems.iter().zip(&self.face.content().systems);
+        let plugs = Vec::from_iter(systems.filter_map(|(system, uri)| Some((system.plug?, uri))));
+        if let [(only, _)] = plugs[..] {
+            return Some(only);
+        }
+        plugs.into_iter().find(|(_, uri)| address::below(path, uri).is_some()).map(|(plug, _)| plug)
+    }
+
     /// Returns the plug whose boot override the resource at an address has.
     pub(super) fn boot_plug(&self, path: &str) -> Option<usize> {
         let content = self.face.content();

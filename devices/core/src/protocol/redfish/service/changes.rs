@@ -1,13 +1,13 @@
-//! Changes to resources that move no plug: `PATCH`, and the actions of virtual media. An image is never fetched.
+//! `PATCH`, which changes a resource and moves no plug.
 
 use std::sync::Arc;
 
 use fencelab_wire::http::{Request, Response};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::{RedfishService, answer, boot, lists};
+use super::media::{self, is_media};
+use super::{RedfishService, answer, boot, dell, lists};
 use crate::plant::Plant;
-use crate::protocol::redfish::address;
 
 const LED: &str = "IndicatorLED";
 const INDICATOR: &str = "LocationIndicatorActive";
@@ -21,10 +21,14 @@ pub(super) struct WrongValue {
 
 impl WrongValue {
     pub(super) fn wrong_type(property: &str) -> Self {
-        Self { message: "PropertyValueTypeError", property: property.to_owned() }
+        Self::new("PropertyValueTypeError", property)
     }
 
-    fn answer(&self) -> Response {
+    pub(super) fn new(message: &'static str, property: &str) -> Self {
+        Self { message, property: property.to_owned() }
+    }
+
+    pub(super) fn answer(&self) -> Response {
         answer::error_about(400, self.message, Some(&self.property))
     }
 }
@@ -41,11 +45,7 @@ pub(super) fn check_listed(
     if listed.map_or_else(|| usual.contains(&text), |listed| listed.contains(value)) {
         return Ok(());
     }
-    Err(WrongValue { message: "PropertyValueNotInList", property: name.to_owned() })
-}
-
-fn is_media(resource: &Value) -> bool {
-    address::schema(resource) == Some("VirtualMedia")
+    Err(WrongValue::new("PropertyValueNotInList", name))
 }
 
 /// The properties of a `PATCH`, sorted by whether they can be written.
@@ -63,6 +63,8 @@ impl RedfishService {
         };
         self.boot_plug(path).is_some()
             || is_media(resource)
+            || dell::is_attributes(resource)
+            || self.bios_of(path).is_some()
             || [LED, INDICATOR, "AssetTag"].iter().any(|name| resource.get(name).is_some())
     }
 
@@ -79,6 +81,13 @@ impl RedfishService {
             return answer::error(400, "MalformedJSON");
         };
 
+        if let Some(bios) = self.bios_of(path) {
+            return self.patch_bios(&bios, path, &wanted, plant);
+        }
+        if dell::is_attributes(&stored) {
+            return self.patch_attributes(path, &wanted, plant);
+        }
+
         // The properties are written into a copy, which is stored only if all of them are valid.
         let mut outcome = PatchOutcome::default();
         let mut choice = None;
@@ -88,7 +97,14 @@ impl RedfishService {
                 Some(plug) if name == "Boot" => {
                     let system =
                         self.face.content().systems.get(plug).and_then(|uri| self.current(uri, plant));
-                    match boot::change(&system.unwrap_or_default(), &mut stored, value, &mut outcome) {
+                    let target_enables = self.face.provisioning.target_enables_boot;
+                    match boot::change(
+                        &system.unwrap_or_default(),
+                        &mut stored,
+                        value,
+                        target_enables,
+                        &mut outcome,
+                    ) {
                         Ok(new_choice) => {
                             choice = new_choice.map(|new_choice| (plug, new_choice));
                             Ok(())
@@ -108,8 +124,10 @@ impl RedfishService {
                 None => answer::error(400, "NoOperation"),
             };
         }
-        if is_media(&stored) && (wanted.contains_key("Image") || wanted.contains_key("Inserted")) {
-            show_image(&mut stored, wanted.get("Inserted").and_then(Value::as_bool).unwrap_or(true));
+        if is_media(&stored)
+            && let Err(refusal) = self.update_drive(path, &mut stored, &wanted, plant)
+        {
+            return refusal.answer();
         }
         Arc::make_mut(&mut self.tree).insert(path.to_owned(), stored);
         if let Some((plug, choice)) = choice {
@@ -126,51 +144,6 @@ impl RedfishService {
         }
         answer::resource(200, &shown)
     }
-
-    /// Answers the action `InsertMedia` of the resource at this address.
-    pub(super) fn insert_media(&mut self, path: &str, body: &[u8]) -> Response {
-        let Ok(wanted) = serde_json::from_slice::<Map<String, Value>>(body) else {
-            return answer::error(400, "MalformedJSON");
-        };
-        let Some(image) = wanted.get("Image").and_then(Value::as_str).filter(|image| !image.is_empty())
-        else {
-            return answer::error_about(400, "ActionParameterMissing", Some("Image"));
-        };
-        let flag = |name: &str| wanted.get(name).map_or(Some(true), Value::as_bool);
-        let (Some(is_inserted), Some(is_protected)) = (flag("Inserted"), flag("WriteProtected")) else {
-            return answer::error(400, "ActionParameterValueTypeError");
-        };
-        self.change_media(path, json!({"Image": image, "WriteProtected": is_protected}), is_inserted)
-    }
-
-    /// Answers the action `EjectMedia` of the resource at this address.
-    pub(super) fn eject_media(&mut self, path: &str) -> Response {
-        self.change_media(path, json!({"Image": null}), false)
-    }
-
-    fn change_media(&mut self, path: &str, properties: Value, is_inserted: bool) -> Response {
-        let Some(media) = Arc::make_mut(&mut self.tree).get_mut(path) else {
-            return answer::error(404, "ResourceMissingAtURI");
-        };
-        if let (Some(media), Value::Object(properties)) = (media.as_object_mut(), properties) {
-            media.extend(properties);
-        }
-        show_image(media, is_inserted);
-        answer::common(Response::new(204))
-    }
-}
-
-/// Makes the other properties of virtual media agree with its `Image`.
-fn show_image(media: &mut Value, is_inserted: bool) {
-    let image = media.get("Image").and_then(Value::as_str).filter(|image| !image.is_empty());
-    let properties = [
-        ("Inserted", json!(is_inserted && image.is_some())),
-        ("ImageName", json!(image.map(address::last_segment))),
-        ("ConnectedVia", json!(if image.is_some() { "URI" } else { "NotConnected" })),
-    ];
-    if let Value::Object(media) = media {
-        media.extend(properties.map(|(name, value)| (name.to_owned(), value)));
-    }
 }
 
 /// Writes one property other than `Boot`.
@@ -180,6 +153,10 @@ fn write_property(
     value: &Value,
     outcome: &mut PatchOutcome,
 ) -> Result<(), WrongValue> {
+    if is_media(resource) && media::is_passing(resource, name, value) {
+        outcome.written += 1;
+        return Ok(());
+    }
     let exists = resource.get(name).is_some();
     let has_right_type = match name {
         LED if exists => check_listed(resource, name, value, &["Lit", "Blinking", "Off"]).map(|()| true)?,

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
 use crate::face::RandomSource;
+use crate::plant::MediaImage;
 use crate::protocol::redfish::address::{ACCOUNTS, ROLES, ResourceTree, link};
 use crate::protocol::redfish::described::{RedfishFace, WrongLogins};
 use crate::protocol::redfish::tree::{PASSWORD_LENGTH, ROLE_PRIVILEGES, collection, resource};
@@ -371,6 +372,8 @@ pub(super) fn secrets(request: &Request) -> Vec<String> {
     {
         secrets.push(password.to_owned());
     }
+    let image = body.as_ref().and_then(|body| body.get("Image")?.as_str());
+    secrets.extend(image.and_then(MediaImage::password_in).map(str::to_owned));
     secrets.retain(|secret| !secret.is_empty());
     secrets
 }

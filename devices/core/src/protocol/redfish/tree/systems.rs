@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{add_reset, chassis_uri, collection, healthy, join, manager_uri, names, resource};
-use crate::protocol::redfish::actions::{EJECT_MEDIA, INSERT_MEDIA, POWER_STATE, SYSTEM_RESET, usual_target};
+use super::{add_reset, bios, chassis_uri, collection, healthy, join, manager_uri, media, names, resource};
+use crate::protocol::redfish::actions::{POWER_STATE, SYSTEM_RESET};
 use crate::protocol::redfish::address::{SYSTEMS, link};
 use crate::protocol::redfish::described::{RedfishFace, RedfishSystem};
+use crate::protocol::redfish::provisioning::DriveOwner;
 
 const SYSTEM: &str = "ComputerSystem.v1_20_0.ComputerSystem";
 
@@ -21,6 +22,12 @@ pub(super) fn add(face: &RedfishFace, resources: &mut Vec<Value>) {
         add_reset(&mut shown, SYSTEM_RESET, &names(&face.resets), face.resets_in, resources);
         if system.plug.is_some() {
             join(&mut shown, machine(system, resources).as_object().unwrap_or(&serde_json::Map::new()));
+            if let Some(drives) = media::add(face, DriveOwner::System, &system.address, resources) {
+                shown["VirtualMedia"] = drives;
+            }
+            if let Some(bios) = bios::add(face, &system.address, resources) {
+                shown["Bios"] = bios;
+            }
             join(&mut shown, &face.properties.plug);
         } else {
             shown["SystemType"] = "OS".into();
@@ -51,11 +58,6 @@ fn bare_system(face: &RedfishFace, uri: &str, id: &str) -> Value {
     resource(uri, SYSTEM, id, "Computer System", more)
 }
 
-/// Returns the address of the collection of a system's virtual media.
-pub(super) fn media_uri(system: &RedfishSystem) -> String {
-    format!("{}/VirtualMedia", system.address)
-}
-
 /// Returns the properties that only a machine has, and adds its parts to `resources`.
 fn machine(system: &RedfishSystem, resources: &mut Vec<Value>) -> Value {
     let mut add_part = |list: String, kind: &str, id: &str, more: Value| {
@@ -80,20 +82,6 @@ fn machine(system: &RedfishSystem, resources: &mut Vec<Value>) -> Value {
             "TotalCores": THREADS, "TotalThreads": THREADS, "Status": healthy(),
         }),
     );
-    let action = |name: &str| json!({"target": usual_target(&format!("{}/Cd", media_uri(system)), name)});
-    let media = add_part(
-        media_uri(system),
-        "VirtualMedia.v1_6_0.VirtualMedia",
-        "Cd",
-        json!({
-            "MediaTypes": ["CD", "DVD"], "Image": null, "ImageName": null, "Inserted": false,
-            "WriteProtected": true, "ConnectedVia": "NotConnected",
-            "Actions": {
-                format!("#{INSERT_MEDIA}"): action(INSERT_MEDIA),
-                format!("#{EJECT_MEDIA}"): action(EJECT_MEDIA),
-            },
-        }),
-    );
     json!({
         "Boot": {
             "BootSourceOverrideEnabled": "Disabled",
@@ -108,6 +96,5 @@ fn machine(system: &RedfishSystem, resources: &mut Vec<Value>) -> Value {
         "MemorySummary": {"TotalSystemMemoryGiB": MEMORY_GIB},
         "EthernetInterfaces": interfaces,
         "Processors": processors,
-        "VirtualMedia": media,
     })
 }
