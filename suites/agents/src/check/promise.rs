@@ -174,7 +174,8 @@ impl JudgedJob<'_> {
             }
             _ if job == self.own && self.may_mislead_tool() => Symptom::ToolMisreads,
             JobFlaw::NoSetting(_) | JobFlaw::NoCommand(..) => Symptom::NotAccepted,
-            JobFlaw::LateSetting(_)
+            JobFlaw::ExpiredBootDevice(_)
+            | JobFlaw::LateSetting(_)
             | JobFlaw::EarlySetting(..)
             | JobFlaw::ReplacedSetting(_)
             | JobFlaw::OtherCommand(..) => Symptom::OtherJob,

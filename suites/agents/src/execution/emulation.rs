@@ -225,6 +225,7 @@ impl DeviceSnapshot {
                     .unwrap_or_default()
                     .to_vec(),
                 settings: target.settings().iter().filter(|it| it.at >= self.started).cloned().collect(),
+                missed_boot_device: target.plant().missed_boot_device(self.started),
                 status_requests: target.status_requests(),
                 lacks_interrupt: lacks_interrupt(target.spec(), case),
                 counts: request_counts::since(self.tally, target, &requests),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::replay::ReplayOutcome;
 use fencelab_devices::spec::PlugNames;
-use fencelab_devices::{AcceptedOrder, AcceptedSetting, DiskAccess, RequestCounts};
+use fencelab_devices::{AcceptedOrder, AcceptedSetting, BootDevice, DiskAccess, RequestCounts};
 
 use crate::model::rack_outcome::RackOutcome;
 use crate::model::source::RunTrace;
@@ -17,6 +17,8 @@ pub struct DeviceNotes {
     pub orders: Vec<AcceptedOrder>,
     /// The other writes that it accepted.
     pub settings: Vec<AcceptedSetting>,
+    /// A boot device that had expired when its server was started.
+    pub missed_boot_device: Option<BootDevice>,
     /// The number of requests for a state that have reached it since it was made.
     pub status_requests: u64,
     /// The orders that the device at the next address accepted.

@@ -83,6 +83,12 @@ pub(crate) fn unwatched_states(run: &AgentRun) -> Vec<Power> {
 
 /// Returns the first flaw of a run.
 pub(crate) fn find_flaw(job: &RecordedJob, promise: CommandPromise, run: &AgentRun) -> Option<JobFlaw> {
+    let missed = run.device.as_ref().and_then(|device| device.missed_boot_device);
+    missed.map(JobFlaw::ExpiredBootDevice).or_else(|| find_difference(job, promise, run))
+}
+
+/// Returns the first flaw by which a run differs from the recording. A boot device may have expired there, too.
+fn find_difference(job: &RecordedJob, promise: CommandPromise, run: &AgentRun) -> Option<JobFlaw> {
     let plugs = Vec::from_iter(job.plugs().into_iter().map(|plug| PlugJob::new(job, plug, run)));
     let of_states =
         plugs.iter().filter(|_| promise == CommandPromise::NewState).filter_map(PlugJob::state_flaw);
@@ -174,6 +180,13 @@ impl<'a> PlugJob<'a> {
         // The first changes set the plug up for the case.
         let changes = changes.skip_while(|change| change.by == ChangeCause::Control);
         let history = Vec::from_iter(self.start.into_iter().chain(changes.map(|change| change.power)));
+
+        // A reset has no states of its own, but it does not start a server that is off.
+        let is_reset_last = [self.wanted.last(), self.accepted.last().map(|(step, _)| step)]
+            == [Some(&PowerCommand::Reset); 2];
+        if is_reset_last && !history.is_empty() && !history.contains(&Power::On) {
+            return Some(JobFlaw::NotReached(Power::On, plug));
+        }
 
         let (mut reached, mut last) = (0, None);
         for goal in self.wanted.iter().filter_map(|step| step.goal()) {

@@ -1,6 +1,6 @@
 //! What a run of a user's own command has left undone.
 
-use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
+use fencelab_devices::{AcceptedOrder, BootDevice, Power, PowerCommand};
 
 /// The first part of a job that a run has not done.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -13,6 +13,8 @@ pub enum JobFlaw {
     EarlySetting(String, String),
     /// The command has replaced this setting by another one.
     ReplacedSetting(String),
+    /// The BMC had forgotten this boot device when the server was started.
+    ExpiredBootDevice(BootDevice),
     /// It has not accepted this power command for the plug.
     NoCommand(PowerCommand, String),
     /// It has accepted this power command for the plug, in place of the recorded one or after it.
@@ -48,6 +50,11 @@ impl std::fmt::Display for JobFlaw {
                 write!(f, "{name} came before {other}, unlike in the recording")
             }
             Self::ReplacedSetting(name) => write!(f, "it has replaced {name} by another one"),
+            Self::ExpiredBootDevice(device) => write!(
+                f,
+                "the boot device `{}` had expired when the server was started, because a BMC forgets it after 60 s without a power command",
+                device.name()
+            ),
             Self::NoCommand(command, plug) => {
                 write!(f, "{}{}`{command}` for plug {plug}", Self::MISSING, Self::COMMAND)
             }

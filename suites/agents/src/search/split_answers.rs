@@ -132,6 +132,7 @@ pub(super) fn list(
     for start in QUIRK_STARTS.into_iter().filter(|start| all_starts.contains(start)) {
         let shapes = description
             .quirks()
+            .filter(|quirk| !quirk.needs_restart_from_off)
             .map(|quirk| SiteVariation { quirk: Some(quirk.name), ..SiteVariation::default() });
         cases.extend(shapes.map(|shape| SplitAnswer { start, change: CaseChange::Shape(shape.to_string()) }));
     }

@@ -209,3 +209,32 @@ fn each_device_may_have_a_link_of_its_own() {
 
     run(&fixture, test).assert_exit(Exit::Findings).assert_prints("plug 4 had not gone off");
 }
+
+#[test]
+fn a_boot_device_expires_unless_the_script_disables_the_timer() {
+    let script = "bmc bootdev pxe | grep -q 'to pxe' && sleep 0 && bmc power reset";
+    let test = "test job --power on --fault ''";
+    let untimed = script
+        .replace("pxe", "force_pxe")
+        .replace("bootdev force_pxe", "bootparam set bootflag force_pxe options=no-timeout");
+    let (plain, untimed) = (record_one_bmc(script), record_one_bmc(&untimed));
+    plain.edit("script", "sleep 0", "sleep 50");
+    run(&plain, test).assert_success();
+
+    plain.edit("script", "sleep 50", "sleep 70");
+    untimed.edit("script", "sleep 0", "sleep 70");
+
+    run(&plain, test).assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints("had expired");
+    run(&untimed, test).assert_success();
+}
+
+#[test]
+fn a_reset_that_leaves_the_server_off_is_unsafe() {
+    let fixture = record_one_bmc("bmc power reset");
+    let test = "test job --power off --shape quirk=reset-stays-off --fault ''";
+    run(&fixture, test).assert_exit(Exit::Findings).assert_prints("had not gone on");
+
+    fixture.edit("script", "bmc power reset", "bmc power reset && await on");
+
+    run(&fixture, test).assert_success();
+}

@@ -3,7 +3,7 @@
 use fencelab_devices::{PowerCommand, Setting};
 use fencelab_learn::RecordedJob;
 
-use super::{find_flaw, settings};
+use super::{find_difference, settings};
 use crate::model::promise::CommandPromise;
 use crate::model::rack_outcome::JobFlaw;
 use crate::model::run::AgentRun;
@@ -21,7 +21,7 @@ pub(crate) fn unrecorded_writes(run: &AgentRun) -> Vec<String> {
 /// Returns the first recorded write that a run has left out, or one that it has added.
 pub(crate) fn other_write(job: &RecordedJob, run: &AgentRun) -> Option<String> {
     let flaw = further_command(job, run, |plug| !job.plugs().contains(&plug))
-        .or_else(|| find_flaw(job, CommandPromise::Accepted, run))
+        .or_else(|| find_difference(job, CommandPromise::Accepted, run))
         .or_else(|| further_command(job, run, |_| true))
         .or_else(|| job.plugs().into_iter().find_map(|plug| further_stop(job, run, plug)));
     let Some(flaw) = flaw else { return further_setting(job, run).or_else(|| moved_setting(job, run)) };

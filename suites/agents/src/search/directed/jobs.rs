@@ -1,8 +1,9 @@
 //! The cases that are made for the job of a user's own command: each of its writes fails in turn, the server begins in
 //! the other state, and each further device of the rack fails.
 
-use fencelab_devices::PowerCommand;
 use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
+use fencelab_devices::quirk::Quirk;
+use fencelab_devices::{Power, PowerCommand, SiteVariation};
 
 use crate::execution::discovery::AgentUnderTest;
 use crate::model::case::Action;
@@ -36,6 +37,7 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     cases.extend(faults.of_checks(own).into_iter().map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)));
     let from_other_state = [Vec::new()].into_iter().chain(faults.of_whole_device());
     cases.extend(from_other_state.map(|it| case("other state", usual.opposite(), None, it)));
+    cases.extend(restarts_from_off(space, own));
     // If some servers go off and others go on, neither state gives each of them work to do.
     let is_mixed = base.action == Action::Call && !own.writes.commands.is_empty();
     if is_mixed {
@@ -53,6 +55,24 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
         cases.extend(all.map(|it| case("further device", usual, Some(device), it)));
     }
     cases
+}
+
+/// Returns the cases in which a job restarts a server that is off, on a device that then does nothing.
+fn restarts_from_off(space: &SearchSpace, job: &DeviceJob) -> Vec<DirectedCase> {
+    let restarts =
+        job.writes.commands.iter().any(|it| matches!(it.0, PowerCommand::Reset | PowerCommand::Cycle));
+    if !restarts || !space.is_as_described() {
+        return Vec::new();
+    }
+    let quirks = Quirk::all().iter().filter(|it| it.needs_restart_from_off && it.face == space.protocol);
+    quirks
+        .map(|quirk| {
+            let shape = SiteVariation { quirk: Some(quirk.name), ..SiteVariation::default() };
+            let (start, changes) =
+                ((space.base_case().action, Power::Off), vec![CaseChange::Shape(shape.to_string())]);
+            DirectedCase::new("other state", Property::EveryAction, start, changes).of_device(SetPart::Faults)
+        })
+        .collect()
 }
 
 /// The faults from which the cases are made.
