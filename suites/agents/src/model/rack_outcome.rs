@@ -31,6 +31,12 @@ impl JobFlaw {
     /// The words before a write that is missing.
     const MISSING: &str = "the device has not accepted ";
     const COMMAND: &str = "the power command ";
+    const EXPIRED: &str = "had expired when the server was started";
+
+    /// Returns whether the evidence of a breach is about an expired boot device.
+    pub(crate) fn is_expiry(evidence: &str) -> bool {
+        evidence.contains(Self::EXPIRED)
+    }
 
     /// Returns the name of the missing setting in the evidence of a breach.
     pub(crate) fn setting_in(evidence: &str) -> Option<&str> {
@@ -52,8 +58,9 @@ impl std::fmt::Display for JobFlaw {
             Self::ReplacedSetting(name) => write!(f, "it has replaced {name} by another one"),
             Self::ExpiredBootDevice(device) => write!(
                 f,
-                "the boot device `{}` had expired when the server was started, because a BMC forgets it after 60 s without a power command",
-                device.name()
+                "the boot device `{}` {}, because a BMC forgets it after 60 s without a power command",
+                device.name(),
+                Self::EXPIRED
             ),
             Self::NoCommand(command, plug) => {
                 write!(f, "{}{}`{command}` for plug {plug}", Self::MISSING, Self::COMMAND)

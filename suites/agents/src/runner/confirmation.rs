@@ -29,6 +29,7 @@ use crate::model::finding::{Confirmation, Finding, Repetition, SpoiltConfirmatio
 use crate::model::harm::Harm;
 use crate::model::promise::POLLING_LIMIT;
 use crate::model::property::Property;
+use crate::model::rack_outcome::JobFlaw;
 use crate::model::suite::Suite;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
@@ -261,7 +262,8 @@ fn excessive_duration(finding: &Finding) -> Option<Duration> {
     // A user's own command has no timeouts after which it would be late.
     let runs_to_end = |it: &Repetition| start_mode(finding) == StartMode::Cold || it.took >= POLLING_LIMIT;
     let repetition = finding.repetition.as_ref().filter(|it| it.was_virtual && runs_to_end(it))?;
-    (repetition.took > LONGEST_REPETITION).then_some(repetition.took)
+    // A repetition would only sit through the wait in which the boot device expires.
+    (repetition.took > LONGEST_REPETITION || JobFlaw::is_expiry(&finding.evidence)).then_some(repetition.took)
 }
 
 /// Returns how the agent of a repetition is started. For a hang, it need not run on once it is late.
