@@ -214,9 +214,8 @@ fn each_device_may_have_a_link_of_its_own() {
 fn a_boot_device_expires_unless_the_script_disables_the_timer() {
     let script = "bmc bootdev pxe | grep -q 'to pxe' && sleep 0 && bmc power reset";
     let test = "test job --power on --fault ''";
-    let untimed = script
-        .replace("pxe", "force_pxe")
-        .replace("bootdev force_pxe", "bootparam set bootflag force_pxe options=no-timeout");
+    let untimed =
+        format!("ipmitool -I lanplus -C3 -H 192.0.2.1 -U admin -f password raw 0 8 3 8 && {script}");
     let (plain, untimed) = (record_one_bmc(script), record_one_bmc(&untimed));
     plain.edit("script", "sleep 0", "sleep 50");
     run(&plain, test).assert_success();
