@@ -3,7 +3,7 @@
 //! A timer that only sends a signal gets a slot in the shared page, and the keeper of the clock sends the signal. Any other timer
 //! would run in real time, so it is reported to the keeper as foreign. TCP sockets are made to send at once.
 
-use core::ffi::{c_int, c_uint, c_void};
+use core::ffi::{CStr, c_int, c_uint, c_void};
 use core::sync::atomic::Ordering::SeqCst;
 
 use crate::c::{self, CTime, Opaque, SignalEvent, Timespec, Timeval, original};
@@ -18,6 +18,13 @@ const FIRST_REAL_TIME_SIGNAL: c_int = 32;
 const SIGEV_SIGNAL: c_int = 0;
 const SIGEV_NONE: c_int = 1;
 const SIGEV_THREAD_ID: c_int = 4;
+
+/// Returns whether this program is ping, which waits with poll(2) if its socket takes no timeout.
+fn is_ping() -> bool {
+    // SAFETY: the C library points it to a C string before any code of the program runs.
+    let name = unsafe { CStr::from_ptr(c::program_invocation_short_name) };
+    matches!(name.to_bytes(), b"ping" | b"ping4" | b"ping6")
+}
 
 /// Returns the event of a timer with zeros in its unused fields, or `None` if the keeper cannot deliver it.
 fn deliverable(event: Option<&SignalEvent>) -> Option<SignalEvent> {
@@ -237,6 +244,9 @@ replace! {
         const TIMEOUTS: [c_int; 4] = [20, 21, 66, 67];
         // It holds bytes back for a fifth of a real second.
         const TCP_CORK: c_int = 3;
+        if level == SOL_SOCKET && TIMEOUTS.contains(&name) && is_ping() {
+            return c::fail(c::EINVAL);
+        }
         let result = original::setsockopt(socket, level, name, value, size);
         match (result, level, name) {
             (0, SOL_SOCKET, _) if TIMEOUTS.contains(&name) && value.cast::<[i64; 2]>().read_unaligned() != [0; 2] => note_foreign_timer(),

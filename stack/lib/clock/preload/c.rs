@@ -96,6 +96,7 @@ pub(crate) type Opaque = *mut c_void;
 #[link(name = "c")]
 unsafe extern "C" {
     pub(crate) static environ: Strings;
+    pub(crate) static program_invocation_short_name: *const c_char;
     #[cfg(standalone)]
     pub(crate) safe fn abort() -> !;
     safe fn getpid() -> c_int;
