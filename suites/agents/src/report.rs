@@ -121,8 +121,8 @@ pub struct DeviceNote {
     /// What was really tested, if `id` is only its model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardware: Option<HardwareRun>,
-    /// The hosts at which a command has met a copy of it. A stored report has them in its verdict.
-    #[serde(skip)]
+    /// The hosts at which a command has met a copy of it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<String>,
 }
 

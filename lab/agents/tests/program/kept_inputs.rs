@@ -134,7 +134,7 @@ fn merge_may_add_to_one_of_its_reports() {
 
     fixture.run("merge all.json --json all.json");
 
-    assert_eq!(fixture.read_json("all.json")["format"], "1.18");
+    assert_eq!(fixture.read_json("all.json")["format"], "1.19");
 }
 
 #[test]

@@ -64,7 +64,7 @@ impl ReportKind {
     /// its meaning, and the second when one is added.
     pub const fn format(self) -> &'static str {
         match self {
-            Self::Test => "1.18",
+            Self::Test => "1.19",
             Self::Replay | Self::Ocf => "2.0",
             Self::Compare => "1.4",
             Self::BenchAgent => "1.3",
