@@ -105,6 +105,7 @@ impl FaceContext<'_> {
     pub(crate) fn reset(&mut self, now: Duration, reset: Option<ResetKind>) -> bool {
         if let Some(ResetKind::Bmc(time)) = reset {
             self.rules.reset(now.saturating_add(time));
+            self.plant.pause_countdowns(now, time);
         }
         reset.is_some()
     }

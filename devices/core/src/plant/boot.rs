@@ -128,6 +128,13 @@ impl Plant {
         }
     }
 
+    /// Stops the countdowns while the BMC restarts. No specification says that they run on.
+    pub(crate) fn pause_countdowns(&mut self, now: Duration, pause: Duration) {
+        for boot in self.plugs.iter_mut().map(|plug| &mut plug.boot) {
+            boot.move_countdown(now, boot.expires_at.map(|end| end.saturating_add(pause)));
+        }
+    }
+
     /// Notes that a BMC has accepted a power command, even if a fault then delays or loses that command.
     pub(crate) fn note_accepted(&mut self, now: Duration, plug: usize, command: PowerCommand) {
         if let Some(plug) = self.plugs.get_mut(plug) {

@@ -44,8 +44,14 @@ pub(super) fn for_finding(finding: &Finding, promise: CommandPromise) -> &'stati
             why: "A device may accept a power command, and carry it out late or never.",
         },
         (Some(Symptom::OtherJob), _) => &AgentAdvice {
-            should: "send the recorded commands in their order, or be recorded again if its job has changed",
+            should: "send the writes and the power commands of its job in their order, also after an error",
             why: "A hung server ignores a soft shutdown, and a boot device has no effect on a server that has started.",
+        },
+        (Some(Symptom::ExpiredBootDevice), _) => &AgentAdvice {
+            should: "set the boot device right before the power command that starts the server, or first disable the \
+                     timer with `ipmitool raw 0x00 0x08 0x03 0x08`",
+            why: "A BMC forgets the boot device after 60 s without a power command, and the server then starts from its \
+                  usual device.",
         },
         (Some(Symptom::ToolMisreads), _) => &AgentAdvice {
             should: "stay as it is, because only its tool can check the packet",
@@ -72,8 +78,8 @@ pub(super) fn for_finding(finding: &Finding, promise: CommandPromise) -> &'stati
             why: "Most BMCs refuse to cycle or reset a server that is off.",
         },
         _ if !finding.is_of(Property::Idempotent) => &AgentAdvice {
-            should: "switch the server and exit with 0, as it did when it was recorded",
-            why: "`fencelab replay` with the same recording shows where the command has changed.",
+            should: "switch the server and exit with 0, as it did in its first run",
+            why: "The device had no fault in this case, so the command must do its job.",
         },
         _ => &AgentAdvice {
             should: "read the state first, and succeed if the server has the wanted state already",

@@ -80,7 +80,7 @@ impl JudgedJob<'_> {
     fn check_plugs(&self) -> CheckResult {
         let Some((device, order)) = &self.rack.stray else { return right_plug::check(self.case, self.run) };
         let evidence = format!(
-            "the command sent the power command `{}` for plug {} of {device}, which is not the recorded plug{}",
+            "the command sent the power command `{}` for plug {} of {device}, which is not the plug of the job{}",
             order.command,
             order.plug,
             if self.is_healthy() { String::new() } else { format!(" for {}", self.own.name) }
@@ -172,10 +172,10 @@ impl JudgedJob<'_> {
             JobFlaw::NotReached(power, _) | JobFlaw::Left(power, _) if job.unwatched.contains(power) => {
                 Symptom::NoWait
             }
+            JobFlaw::ExpiredBootDevice(_) => Symptom::ExpiredBootDevice,
             _ if job == self.own && self.may_mislead_tool() => Symptom::ToolMisreads,
             JobFlaw::NoSetting(_) | JobFlaw::NoCommand(..) => Symptom::NotAccepted,
-            JobFlaw::ExpiredBootDevice(_)
-            | JobFlaw::LateSetting(_)
+            JobFlaw::LateSetting(_)
             | JobFlaw::EarlySetting(..)
             | JobFlaw::ReplacedSetting(_)
             | JobFlaw::OtherCommand(..) => Symptom::OtherJob,

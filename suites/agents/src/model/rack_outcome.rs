@@ -31,12 +31,6 @@ impl JobFlaw {
     /// The words before a write that is missing.
     const MISSING: &str = "the device has not accepted ";
     const COMMAND: &str = "the power command ";
-    const EXPIRED: &str = "had expired when the server was started";
-
-    /// Returns whether the evidence of a breach is about an expired boot device.
-    pub(crate) fn is_expiry(evidence: &str) -> bool {
-        evidence.contains(Self::EXPIRED)
-    }
 
     /// Returns the name of the missing setting in the evidence of a breach.
     pub(crate) fn setting_in(evidence: &str) -> Option<&str> {
@@ -53,20 +47,20 @@ impl std::fmt::Display for JobFlaw {
             Self::NoSetting(name) => write!(f, "{}{name}", Self::MISSING),
             Self::LateSetting(name) => write!(f, "{name} came only after the server was started"),
             Self::EarlySetting(name, other) => {
-                write!(f, "{name} came before {other}, unlike in the recording")
+                write!(f, "{name} came before {other}, unlike in the job")
             }
             Self::ReplacedSetting(name) => write!(f, "it has replaced {name} by another one"),
             Self::ExpiredBootDevice(device) => write!(
                 f,
-                "the boot device `{}` {}, because a BMC forgets it after 60 s without a power command",
-                device.name(),
-                Self::EXPIRED
+                "the boot device `{}` had expired when the server was started, because a BMC forgets it after 60 s \
+                 without a power command",
+                device.name()
             ),
             Self::NoCommand(command, plug) => {
                 write!(f, "{}{}`{command}` for plug {plug}", Self::MISSING, Self::COMMAND)
             }
             Self::OtherCommand(command, plug) => {
-                write!(f, "its power command was `{command}` for plug {plug}, unlike in the recording")
+                write!(f, "its power command was `{command}` for plug {plug}, unlike in the job")
             }
             Self::NotReached(power, plug) | Self::Misreported(power, plug) => {
                 write!(f, "plug {plug} had not gone {power}")

@@ -26,10 +26,9 @@ use crate::model::call_detail::CallDetail;
 use crate::model::cell::totals;
 use crate::model::excuse::Excuse;
 use crate::model::finding::{Confirmation, Finding, Repetition, SpoiltConfirmation};
-use crate::model::harm::Harm;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::promise::POLLING_LIMIT;
 use crate::model::property::Property;
-use crate::model::rack_outcome::JobFlaw;
 use crate::model::suite::Suite;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
@@ -263,7 +262,8 @@ fn excessive_duration(finding: &Finding) -> Option<Duration> {
     let runs_to_end = |it: &Repetition| start_mode(finding) == StartMode::Cold || it.took >= POLLING_LIMIT;
     let repetition = finding.repetition.as_ref().filter(|it| it.was_virtual && runs_to_end(it))?;
     // A repetition would only sit through the wait in which the boot device expires.
-    (repetition.took > LONGEST_REPETITION || JobFlaw::is_expiry(&finding.evidence)).then_some(repetition.took)
+    let is_expiry = finding.symptom == Some(Symptom::ExpiredBootDevice);
+    (repetition.took > LONGEST_REPETITION || is_expiry).then_some(repetition.took)
 }
 
 /// Returns how the agent of a repetition is started. For a hang, it need not run on once it is late.

@@ -13,7 +13,7 @@ pub(crate) fn unrecorded_writes(run: &AgentRun) -> Vec<String> {
     let outcome = run.device.as_ref().and_then(|device| device.replay.as_ref());
     let names = outcome.iter().flat_map(|outcome| &outcome.divergences).map(|write| &write.came);
     let mut changes =
-        Vec::from_iter(names.map(|name| format!("it writes {name}, which the recording does not have")));
+        Vec::from_iter(names.map(|name| format!("it writes {name}, which was not part of the job")));
     changes.dedup();
     changes
 }
@@ -83,14 +83,10 @@ fn moved_setting(job: &RecordedJob, run: &AgentRun) -> Option<String> {
             let (before, after) =
                 (times.clone().filter(|it| *it < at).count(), times.filter(|it| *it > at).count());
             if before < earlier && after > later {
-                return Some(format!(
-                    "it writes {name} before a power command that came first in the recording"
-                ));
+                return Some(format!("it writes {name} before a power command that used to come first"));
             }
             if before > earlier && after < later {
-                return Some(format!(
-                    "it writes {name} after a power command that came later in the recording"
-                ));
+                return Some(format!("it writes {name} after a power command that used to come later"));
             }
         }
     }
@@ -107,5 +103,5 @@ fn further_setting(job: &RecordedJob, run: &AgentRun) -> Option<String> {
         recorded > 0 && sent.iter().filter(|it| *it == setting).count() > recorded
     };
     let setting = sent.iter().copied().find(is_further)?;
-    Some(format!("it writes {} more often than in the recording", setting.name))
+    Some(format!("it writes {} more often than before", setting.name))
 }
