@@ -38,7 +38,7 @@ pub use crate::face::divergence::{
     Counterpart, DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict, SentRequest,
 };
 pub use by_power::{PowerFacts, PowerReading};
-pub use job::JobOptions;
+pub use job::{JobOptions, UNRECORDED_WRITES_MAX};
 pub use timeline::Timeline;
 
 /// The logins that a replay accepts besides its credentials, for a client that keeps those of the real device.

@@ -11,6 +11,8 @@ use fencelab_wire::tls::ServerCertificate;
 pub struct EndpointSecurity {
     /// The certificate of a TLS endpoint. A device with old TLS always signs its own.
     pub certificate: ServerCertificate,
+    /// The host names for which that certificate is valid, besides the address.
+    pub names: Vec<String>,
     /// The only login that an SSH endpoint accepts, instead of a password.
     pub key_login: Option<KeyLogin>,
     /// The record of handshakes, which all clones share.

@@ -36,6 +36,7 @@ pub(super) fn listen(
     let (address, listener) = stream::open(network, bind)?;
     let old_tls = device.lock().spec().tls;
     let mut hosts = vec![address.ip().to_string()];
+    hosts.extend(security.names.iter().cloned());
     hosts.extend(
         device.lock().spec().sandbox.iter().flat_map(|sandbox| sandbox.direct_hosts()).map(str::to_owned),
     );

@@ -241,7 +241,9 @@ impl Sandbox {
         if self.reach.hides_name_service {
             blocked.channels.remove(Path::new(reach::RESOLVER));
             blocked.shorten_names();
+            blocked.restore_names(&self.reach.devices);
         }
+        blocked.note_devices(&self.reach.devices);
         blocked.device_ports.clone_from(&self.reach.device_ports);
         Ok(blocked)
     }

@@ -13,7 +13,7 @@ use crate::face::FaceContext;
 use crate::face::orders::{RecordedPlace, RecordedSetting, Setting};
 
 /// The number of unrecorded writes that a device keeps.
-const UNRECORDED_MAX: usize = 16;
+pub const UNRECORDED_WRITES_MAX: usize = 16;
 
 /// How an emulated device follows the recording of a command.
 #[derive(Clone, Debug, Default)]
@@ -313,7 +313,7 @@ impl<E> JobProgress<E> {
         is_accepted: bool,
         context: &mut FaceContext<'_>,
     ) {
-        if self.outcome.divergences.len() < UNRECORDED_MAX {
+        if self.outcome.divergences.len() < UNRECORDED_WRITES_MAX {
             self.outcome.divergences.push(ReplayDivergence {
                 at: now,
                 line: None,

@@ -11,6 +11,7 @@ mod for_test;
 mod launch;
 mod login;
 mod login_failure;
+mod ping;
 mod route;
 mod sandbox;
 mod serve;

@@ -371,6 +371,11 @@ impl TestedCommand {
         lock(&self.blocked).clone()
     }
 
+    /// Returns whether its devices are copies of a built-in one, so that the user has no recording.
+    pub(crate) fn has_copies(&self) -> bool {
+        self.devices.iter().any(|device| device.is_copy)
+    }
+
     /// Returns the hosts that have got a copy of this built-in device.
     pub(crate) fn hosts_with_copy_of(&self, id: &str) -> Vec<String> {
         self.devices.iter().filter(|it| it.is_copy && it.spec.id == id).map(|it| it.name.clone()).collect()

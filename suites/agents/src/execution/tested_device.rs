@@ -8,7 +8,7 @@ use fencelab_devices::fault::{Fault, FaultArgument};
 use fencelab_devices::replay::JobOptions;
 use fencelab_devices::{Credentials, Device, DeviceSpec, IpmiFace, Power};
 use fencelab_learn::RecordedJob;
-use fencelab_transcript::Transcript;
+use fencelab_transcript::{EventKind, Transcript};
 use fencelab_wire::ipmi::cipher_suite;
 
 use crate::execution::client::ClientSettings;
@@ -23,6 +23,8 @@ const TIME_BETWEEN_STATES: Duration = Duration::from_secs(120);
 
 /// The authentication types of IPMI 1.5 that clients choose: none, MD5 and the plain password (IPMI 2.0, table 13-4).
 const AUTH_TYPES: [u8; 3] = [0, 2, 4];
+/// The cipher suites to which a command may fall back after an error.
+const USUAL_SUITES: [u8; 2] = [3, 17];
 
 /// A recorded device, and the emulated one that stands for it.
 #[derive(Debug)]
@@ -106,7 +108,7 @@ impl TestedDevice {
         let mut copy = spec.for_recorded_job(&self.recording, &options);
         if self.is_copy {
             copy.faces.retain(|face| self.spec.faces.iter().any(|own| own.protocol() == face.protocol()));
-            allow_each_login(&mut copy);
+            allow_each_login(&mut copy, &self.recording);
         }
         let (delays, answers) = (&mut copy.plant.timing, &mut copy.plant.answers);
         (delays.off, delays.on, delays.soft_off) = (delay, delay, delay);
@@ -141,10 +143,21 @@ impl TestedDevice {
 }
 
 /// The ways to log in to a BMC are settings of its site, so a copy has all that a command may use.
-fn allow_each_login(spec: &mut DeviceSpec) {
+fn allow_each_login(spec: &mut DeviceSpec, healthy: &Transcript) {
     let Some((index, face)) = spec.endpoint::<IpmiFace>() else { return };
     let mut face = Arc::unwrap_or_clone(face);
     (face.v15, face.v20) = (true, true);
-    (face.auth_types, face.cipher_suites) = (AUTH_TYPES.into(), cipher_suite::SUPPORTED.into());
+    (face.auth_types, face.cipher_suites) = (AUTH_TYPES.into(), cipher_suites_for(healthy));
     spec.faces[index] = Arc::new(face);
+}
+
+/// ipmitool reads the list in each call, three suites at a time. So it has all suites only until a run has chosen some.
+fn cipher_suites_for(healthy: &Transcript) -> Vec<u8> {
+    let used = Vec::from_iter(healthy.events.iter().filter_map(|event| match &event.kind {
+        EventKind::Open(details) => details.get("cipher")?.as_u64(),
+        _ => None,
+    }));
+    let is_needed =
+        |suite: &u8| used.is_empty() || USUAL_SUITES.contains(suite) || used.contains(&u64::from(*suite));
+    cipher_suite::SUPPORTED.into_iter().filter(is_needed).collect()
 }

@@ -43,10 +43,20 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
         let blocked = command.blocked_attempts();
         if let Some(hosts) = blocked.host_list() {
+            let advice = if command.has_copies() {
+                format!(
+                    "Only the hosts of the healthy run get a copy. If that is a fallback device, the test needs \
+                     recordings of it and of the command (docs/regressions/scripts.md#several-devices). {}",
+                    blocked.service_advice()
+                )
+            } else {
+                format!(
+                    "{}. A fallback device can be recorded on its own into the same folder",
+                    blocked.host_advice()
+                )
+            };
             let message = format!(
-                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. {}. A fallback \
-                 device can be recorded on its own into the same folder",
-                blocked.host_advice()
+                "under some faults, the command also tried to reach {hosts}, which the sandbox refused. {advice}"
             );
             report.add_trouble(
                 UntestedPart::new(UntestedReason::Other, message).with_subject(hosts.replace(", ", " ")),
@@ -151,6 +161,13 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
     if let Some(read) = case.request.as_ref().filter(|_| case.invention == Invention::ReadWithoutWrite) {
         let name =
             if case.fault.is_empty() { "a case".to_owned() } else { format!("the fault `{}`", case.fault) };
+        if pair.subject.command.as_ref().is_some_and(|command| command.has_copies()) {
+            return format!(
+                "{name} was not judged. The command went on after a write that had not happened, and the healthy run \
+                 does not show the answer to {read} without that write. Stop when a write fails, or also make this \
+                 request right before the write"
+            );
+        }
         return format!(
             "{name} was not judged. The command went on after a write that had not happened, and the recording does not \
              show the answer to {read} without that write. Stop when a write fails, or record a run that also makes this \

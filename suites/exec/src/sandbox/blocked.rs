@@ -1,12 +1,14 @@
 //! What the programs in a sandbox have tried in vain, and the options that would allow it.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, fs};
 
 use serde::{Deserialize, Serialize};
+
+use super::FixedDevice;
 
 /// An address to which no sandbox has a route. It is reserved for examples (RFC 5737).
 pub const ADDRESS_WITHOUT_ROUTE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
@@ -33,6 +35,8 @@ pub struct BlockedAttempts {
     pub changes: BTreeSet<PathBuf>,
     /// The ports of the program's own devices.
     pub device_ports: BTreeSet<u16>,
+    /// The names and the addresses of those devices.
+    pub device_hosts: BTreeSet<String>,
     /// The names that could not be looked up, each with the port that the program wanted, or 0 if it did not say.
     pub lookups: BTreeSet<(String, u16)>,
     /// Whether the virtual clock went on although a program was still waiting for an allowed service.
@@ -56,6 +60,15 @@ pub enum OtherHost {
     OtherPort(u16),
     /// It does not let fencelab read the address, for example because it has become another user.
     Unknown,
+}
+
+impl OtherHost {
+    /// Returns the attempt on a port of a host, which is given by its name or its address.
+    #[must_use]
+    pub fn at(host: &str, port: u16) -> Self {
+        let address = host.parse().map(|address| SocketAddr::new(address, port));
+        address.map_or_else(|_| Self::Port(host.to_owned(), port), Self::Address)
+    }
 }
 
 impl fmt::Display for OtherHost {
@@ -86,6 +99,7 @@ impl BlockedAttempts {
         self.channels.extend(other.channels.iter().cloned());
         self.changes.extend(other.changes.iter().cloned());
         self.device_ports.extend(&other.device_ports);
+        self.device_hosts.extend(other.device_hosts.iter().cloned());
         self.lookups
             .extend(other.lookups.iter().take(ATTEMPT_LIMIT.saturating_sub(self.lookups.len())).cloned());
         self.has_slow_service |= other.has_slow_service;
@@ -98,24 +112,36 @@ impl BlockedAttempts {
             .then(|| Vec::from_iter(self.hosts.iter().map(ToString::to_string)).join(", "))
     }
 
-    /// Says what to do about the other hosts of a user's command. It never suggests opening one that may be a device.
+    /// Says what to do about the other hosts of a recorded command.
     #[must_use]
     pub fn host_advice(&self) -> String {
         const RECORD: &str = "record the command again with a --device for each device";
+        match self.opening_advice() {
+            Some(opening) => format!("If that is a further device, {RECORD}. {opening}"),
+            None => format!("That may be a further device, so {RECORD}"),
+        }
+    }
+
+    /// Says what to do if the other hosts of a command are no devices, although it has no recording to tell.
+    #[must_use]
+    pub fn service_advice(&self) -> String {
+        let otherwise = "If it is a service such as a webhook, leave that step out of the test";
+        self.opening_advice().unwrap_or_else(|| otherwise.to_owned())
+    }
+
+    /// Says how to open the other hosts, unless one may be a device. Each case would really switch that.
+    fn opening_advice(&self) -> Option<String> {
+        let is_service = |host: &String, port| !self.device_hosts.contains(host) && !self.may_be_device(port);
         let options = self.hosts.iter().map(|host| match host {
-            OtherHost::Address(address) if !self.may_be_device(address.port()) => {
-                Some(format!("--allow-host {address}"))
+            OtherHost::Address(address) if is_service(&address.ip().to_string(), address.port()) => {
+                Some(format!("--allow-host {host}"))
             }
+            OtherHost::Port(name, port) if is_service(name, *port) => Some(format!("--allow-host {host}")),
             OtherHost::Name(name) => self.options_for_name(name),
             _ => None,
         });
-        match options.collect::<Option<Vec<_>>>() {
-            Some(options) => format!(
-                "If that is a further device, {RECORD}. If it is a service such as a vault, add {}; each run then really contacts it",
-                options.join(" ")
-            ),
-            None => format!("That may be a further device, so {RECORD}"),
-        }
+        let options = options.collect::<Option<Vec<_>>>()?.join(" ");
+        Some(format!("If it is a service such as a vault, add {options}; each run then really contacts it"))
     }
 
     fn may_be_device(&self, port: u16) -> bool {
@@ -169,6 +195,36 @@ impl BlockedAttempts {
         let (own_name, domains) = (own_name(), own_search_domains());
         let known = [own_name.trim(), "localhost"].into_iter().chain(device_names.iter().map(String::as_str));
         remove_known_names(&mut self.hosts, known.map(str::to_owned).collect(), &domains);
+    }
+
+    /// Notes the hosts of the devices. This machine also has other servers, so it is none of them.
+    pub(super) fn note_devices(&mut self, devices: &[FixedDevice]) {
+        let names = devices.iter().filter_map(|it| it.name.clone()).filter(|name| name != "localhost");
+        let addresses = devices.iter().map(|it| it.address);
+        let addresses = addresses.filter(|it| !it.is_loopback() || FixedDevice::is_address_of_name(*it));
+        self.device_hosts = names.chain(addresses.map(|it| it.to_string())).collect();
+    }
+
+    /// Puts the names of devices back in place of the addresses that the sandbox has given them.
+    pub(super) fn restore_names(&mut self, devices: &[FixedDevice]) {
+        // For `localhost`, a client tries both addresses.
+        let all = self.hosts.clone();
+        self.hosts.retain(|attempt| match attempt {
+            OtherHost::Address(it) if it.ip() == Ipv6Addr::LOCALHOST => {
+                !all.contains(&OtherHost::Address((Ipv4Addr::LOCALHOST, it.port()).into()))
+            }
+            _ => true,
+        });
+
+        for attempt in &mut self.hosts {
+            let OtherHost::Address(wanted) = *attempt else { continue };
+            let name = devices.iter().find(|it| it.address == wanted.ip()).and_then(|it| it.name.clone());
+            // A single device shares its address with `localhost`.
+            let is_own = |name: &String| name == "localhost" || FixedDevice::is_address_of_name(wanted.ip());
+            if let Some(name) = name.filter(is_own) {
+                *attempt = OtherHost::Port(name, wanted.port());
+            }
+        }
     }
 
     /// Removes the search domain from each name.
@@ -292,6 +348,24 @@ mod tests {
 
         assert!(advice(&[443]).contains("--allow-host hook:443; each run"));
         assert!(!advice(&[443, 623]).contains("--allow-host") && !advice(&[443, 0]).contains("--allow-host"));
+    }
+
+    #[test]
+    fn another_port_of_a_device_is_never_to_be_opened() {
+        let advice = |host, port| {
+            let mut blocked =
+                BlockedAttempts { hosts: [OtherHost::at(host, port)].into(), ..BlockedAttempts::default() };
+            let devices =
+                [FixedDevice { name: Some("bmc1".to_owned()), address: FixedDevice::address_of_name(0) }];
+            blocked.restore_names(&devices);
+            blocked.note_devices(&devices);
+            blocked.service_advice()
+        };
+
+        assert!(advice("chat", 8080).contains("--allow-host chat:8080; each run"));
+        for (host, port) in [("bmc1", 8080), ("127.254.0.1", 8080), ("chat", 623)] {
+            assert!(!advice(host, port).contains("--allow-host"), "{host}");
+        }
     }
 
     #[test]

@@ -220,6 +220,14 @@ impl Reach {
             || self.layout().is_some_and(|layout| layout.has_own_hosts)
     }
 
+    /// Returns the name of a device, and then the other names that lead to it.
+    #[must_use]
+    pub fn forms_of_name(&self, name: &str) -> Vec<String> {
+        // A query does not show whether the program or its resolver has appended a search domain.
+        let domains = self.hides_name_service.then(own_search_domains).unwrap_or_default();
+        [name.to_owned()].into_iter().chain(domains.iter().map(|domain| format!("{name}.{domain}"))).collect()
+    }
+
     /// Writes the files that replace those of the machine into the folder of a sandbox.
     pub(super) fn write_files(&self, folder: &Path) -> io::Result<()> {
         if !self.bundles.is_empty() {
@@ -233,10 +241,8 @@ impl Reach {
             lines = Some(hosts_file(name, address, &others));
         }
         let mut lines = lines.unwrap_or_default();
-        // A query does not show whether the program or its resolver has appended a search domain.
-        for domain in self.hides_name_service.then(own_search_domains).unwrap_or_default() {
-            let named = self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address)));
-            lines.extend(named.map(|(name, address)| format!("{address} {name}.{domain}\n")));
+        for (name, address) in self.devices.iter().filter_map(|it| Some((it.name.as_ref()?, it.address))) {
+            lines.extend(self.forms_of_name(name).iter().skip(1).map(|long| format!("{address} {long}\n")));
         }
         fs::write(folder.join(HOSTS_FILE), format!("127.0.0.1 localhost\n{lines}"))
     }

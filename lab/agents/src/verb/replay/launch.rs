@@ -1,6 +1,6 @@
 //! Serves the devices of the user's command in one sandbox, and makes the command that reaches them.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
@@ -16,7 +16,7 @@ use super::client::TranscriptClient;
 use super::endpoint::ReplayEndpoint;
 use super::for_test::ChosenRecording;
 use super::route::{ANY_PORT, ClientRoute};
-use super::sandbox;
+use super::{ping, sandbox};
 use crate::protocol::stand_ins;
 use crate::ssh_wrapper::SshWrapper;
 use crate::{authority, client_command, network};
@@ -51,15 +51,6 @@ impl RackClient {
 
     pub(crate) fn of(recordings: &[ChosenRecording]) -> Arc<Self> {
         Self::new(recordings.iter().map(|recording| Arc::clone(&recording.client)).collect())
-    }
-
-    /// Returns the address at which the command finds each device, unless it is told the address.
-    pub(crate) fn addresses(&self) -> Vec<Option<SocketAddr>> {
-        let address_of = |route: &ClientRoute| match route {
-            ClientRoute::Redirected { address, .. } => Some(*address),
-            _ => None,
-        };
-        self.routes.iter().map(address_of).collect()
     }
 
     /// Returns the error for a run that has no result.
@@ -136,7 +127,13 @@ impl RackClient {
                 ClientRoute::Redirected { address, name } => (*address, name.as_deref()),
                 ClientRoute::StandIns | ClientRoute::SerialPort(_) => (ANY_PORT, None),
             };
-            let endpoint = ReplayEndpoint::open(device, &network, address, &security(client))?;
+            let names = name.map(|name| reach.forms_of_name(name)).unwrap_or_default();
+            let endpoint = ReplayEndpoint::open(
+                device,
+                &network,
+                address,
+                &EndpointSecurity { names, ..security(client) },
+            )?;
             of_ssh.extend(
                 (client.face.transport() == FaceTransport::Ssh).then_some((name, endpoint.socket.address)),
             );
@@ -163,7 +160,10 @@ impl RackClient {
         if !launcher.is_empty() {
             words.splice(..1, launcher.iter().cloned());
         }
-        let mut command = client_command::prepare(&words, Some(sandbox), server, first.stand_ins.as_deref())?;
+        let has_copies = self.clients[0].text.reach.hides_name_service;
+        let ping = has_copies.then(ping::folder).transpose().or_exit(ExitKind::System)?;
+        let tools = first.stand_ins.as_deref().or(ping);
+        let mut command = client_command::prepare(&words, Some(sandbox), server, tools)?;
         let keeps_network = self.settings().has_host_network;
         // A command with placeholders was written for a replay, and needs none of the user's settings.
         if keeps_network || given.iter().any(|word| word.contains("{host}")) {

@@ -8,7 +8,6 @@ mod kinds;
 mod logins;
 mod obstacle;
 
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -115,11 +114,11 @@ impl<'a> CopyRack<'a> {
     fn settle(&mut self, power: Power) -> Result<SettledRun, VerbError> {
         let mut limit = Some(BRIEF_RUN);
         loop {
-            let (mut run, addresses) = self.run_on_copies(power, limit)?;
-            hosts::restore_names(&mut run.output.blocked.hosts, &self.copies, &addresses);
+            let run = self.run_on_copies(power, limit)?;
 
             let has_new_login = self.logins.correct(&mut self.copies, &run.visits, self.command.command());
             let has_new_host = hosts::add_missing(&mut self.copies, &run, self.device)?;
+            self.copies.iter_mut().skip(run.visits.len()).for_each(|new| self.logins.foresee(new));
             if has_new_login || has_new_host {
                 continue;
             }
@@ -129,12 +128,7 @@ impl<'a> CopyRack<'a> {
         }
     }
 
-    /// Returns one run, and the address at which each copy was in it.
-    fn run_on_copies(
-        &mut self,
-        power: Power,
-        limit: Option<Duration>,
-    ) -> Result<(CopiesRun, Vec<Option<SocketAddr>>), VerbError> {
+    fn run_on_copies(&mut self, power: Power, limit: Option<Duration>) -> Result<CopiesRun, VerbError> {
         let prepared: Result<(Vec<_>, Vec<_>), _> =
             self.copies.iter().map(|copy| self.set_up(copy, &[])).collect();
         let (recordings, devices) = prepared?;
@@ -146,7 +140,7 @@ impl<'a> CopyRack<'a> {
             self.logins.add_call(call);
         }
         self.command.secrets = self.logins.secrets();
-        Ok((run, client.rack.addresses()))
+        Ok(run)
     }
 
     fn set_up(

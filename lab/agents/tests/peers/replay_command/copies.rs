@@ -52,6 +52,7 @@ fn an_ignored_error_is_found_and_its_command_repeats_it_without_the_password() {
 
     run.assert_exit(Exit::Findings).assert_prints("dell/idrac9-redfish").assert_never_prints(PASSWORD);
     assert!(!fixture.read("report.json").contains(PASSWORD));
+    Machine::Usual.run(&fixture, "fencelab show report.json").assert_prints("stood in for bmc1, bmc2");
     let text = run.text();
     let again =
         text.lines().find_map(|line| line.trim().strip_prefix("again")).expect("a finding has a command");
@@ -99,7 +100,8 @@ fn a_healthy_run_without_a_whole_job_gives_no_verdict() {
             format!("{bmc} power off; curl -d done http://chat/{PASSWORD}"),
             "--allow-host chat:80",
         ),
-        ("supermicro/x11", reset("bmc1", "ForceOff"), "supermicro/redfish"),
+        ("hpe/ilo3", reset("bmc1", "ForceOff"), "hpe/ilo4-redfish"),
+        ("dell/idrac9", format!("ping -c1 192.0.2.8 && {bmc} power off"), "pings or looks up 192.0.2.8"),
         (
             "apc/rpdu",
             "for n in {1..70}; do echo >/dev/udp/192.0.2.$n/161; done".to_owned(),
@@ -120,5 +122,83 @@ fn a_host_that_is_contacted_only_under_a_fault_prevents_a_pass() {
 
     test(&fixture, "dell/idrac9 --no-wait --power on --fault drop")
         .assert_exit(Exit::Untested)
-        .assert_prints("192.0.2.9:623");
+        .assert_prints("192.0.2.9:623")
+        .assert_prints("fallback")
+        .assert_never_prints("again with")
+        .assert_never_prints("--allow-host");
+}
+
+#[test]
+fn an_alarm_may_be_opened_unless_it_has_the_port_or_the_host_of_a_device() {
+    for (alarm, advice) in [
+        ("http://chat:8080", "--allow-host chat:8080"),
+        ("https://chat", "leave"),
+        ("http://192.0.2.7:8080", "leave"),
+    ] {
+        let fixture = with_script(&format!("{} || curl -d failed {alarm}", reset("192.0.2.7", "ForceOff")));
+
+        test(&fixture, "dell/idrac9 --no-wait --power on --fault 'error(http-409)'")
+            .assert_exit(Exit::Untested)
+            .assert_prints(advice);
+    }
+}
+
+#[test]
+fn a_copy_answers_pings_in_virtual_time() {
+    let fixture = with_script(&format!(
+        "for host in bmc1 192.0.2.7; do
+          ping -c2 -i 5 $host && {IPMITOOL} -H $host -P {PASSWORD} power off || exit 1
+        done"
+    ));
+    let line = format!("fencelab test dell/idrac9 --no-wait {HEALTHY} -- ./job.sh");
+    let in_own_network = |setting| format!("unshare -rn sh -c \"ip link set lo up; {setting}; {line}\"");
+    let with_pings = in_own_network("echo 0 0 >/proc/sys/net/ipv4/ping_group_range");
+
+    for (machine, line) in [(Machine::Usual, &line), (Machine::WithoutNamespaces, &with_pings)] {
+        machine.run(&fixture, line).assert_success().assert_never_prints("in real time");
+    }
+    Machine::WithoutNamespaces
+        .run(&fixture, &in_own_network("true"))
+        .assert_exit(Exit::Untested)
+        .assert_prints("ping_group_range");
+}
+
+#[test]
+fn the_certificate_of_a_copy_is_valid_for_its_name() {
+    let checked = |host| reset(host, "ForceOff").replace("-kfsS", "-fsS");
+    let fixture = with_script(&format!("{} && {}", checked("bmc1"), checked("bmc2.example")));
+
+    for machine in Machine::PROTECTED {
+        machine
+            .run(&fixture, &format!("fencelab test dell/idrac9 --no-wait {HEALTHY} -- ./job.sh"))
+            .assert_success();
+    }
+}
+
+#[test]
+fn the_two_folders_of_one_bmc_stand_in_for_each_other() {
+    let redfish = reset("bmc1", "ForceOff").replace("System.Embedded.1", "1");
+    let ipmi = format!("{IPMITOOL} -H bmc1 -P {PASSWORD} power off");
+
+    for (device, script, other) in
+        [("supermicro/x11", redfish, "supermicro/redfish"), ("supermicro/redfish", ipmi, "supermicro/x11")]
+    {
+        test(&with_script(&script), &format!("{device} --no-wait {HEALTHY}"))
+            .assert_success()
+            .assert_prints(&format!("The built-in {other} stood in"));
+    }
+}
+
+#[test]
+fn a_boot_device_expires_while_the_script_waits_but_not_while_the_bmc_restarts() {
+    let bmc = format!("{IPMITOOL} -H bmc1 -P {PASSWORD} chassis");
+    let fixture =
+        with_script(&format!("set -e; {bmc} bootdev pxe; {bmc} power off; sleep 80; {bmc} power on"));
+
+    test(&fixture, &format!("dell/idrac9 --no-wait {HEALTHY}"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("expired")
+        .assert_prints("0x08")
+        .assert_never_prints("record");
+    test(&fixture, "dell/idrac9 --no-wait --power on --fault 'bmc-reset(after,50s)@off'").assert_success();
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fencelab_devices::fault::RequestKind;
+use fencelab_devices::replay::UNRECORDED_WRITES_MAX;
 use fencelab_devices::{Device, Power, PowerCommand, RequestOutcome};
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::TranscriptEvent;
@@ -13,8 +14,6 @@ use crate::execution::run_error::RunError;
 use crate::execution::stop::StopHandle;
 use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
 
-/// A device names no more unrecorded writes than this.
-const NAMED_WRITES: usize = 16;
 /// The answer with which Redfish asks for the login. Many clients send theirs only then.
 const CHALLENGE: &str = "status 401";
 
@@ -91,7 +90,7 @@ impl CopyVisit {
             matches!(request.kind, RequestKind::Command(_) | RequestKind::Control)
                 || is_http_write(request)
                 || writes.contains(&request.at)
-                || writes.get(NAMED_WRITES - 1).is_some_and(|last| request.at > *last)
+                || writes.get(UNRECORDED_WRITES_MAX - 1).is_some_and(|last| request.at > *last)
         };
         let (refused_writes, refused_reads) = refused_requests(&run.requests).partition(is_write);
 

@@ -1,7 +1,7 @@
 //! Decides from the attempts that the sandbox has blocked where the next run needs further copies.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use fencelab_common::exit::{ExitKind, VerbError};
@@ -74,30 +74,6 @@ pub(super) fn target_of(attempt: &OtherHost) -> Option<(String, Option<u16>)> {
         OtherHost::Pinged(address) => Some((address.to_string(), None)),
         OtherHost::Name(name) => Some((name.to_ascii_lowercase(), None)),
         OtherHost::RealDevice(_) | OtherHost::OtherPort(_) | OtherHost::Unknown => None,
-    }
-}
-
-/// Puts the names of copies back in place of the addresses that the sandbox has given them.
-pub(super) fn restore_names(
-    attempts: &mut Vec<OtherHost>,
-    copies: &[DeviceCopy],
-    addresses: &[Option<SocketAddr>],
-) {
-    // For `localhost`, a client tries both addresses.
-    let all = attempts.clone();
-    attempts.retain(|attempt| match attempt {
-        OtherHost::Address(it) if it.ip() == Ipv6Addr::LOCALHOST => {
-            !all.contains(&OtherHost::Address((Ipv4Addr::LOCALHOST, it.port()).into()))
-        }
-        _ => true,
-    });
-
-    for attempt in attempts {
-        let OtherHost::Address(wanted) = *attempt else { continue };
-        let position = addresses.iter().position(|it| it.is_some_and(|it| it.ip() == wanted.ip()));
-        if let Some(copy) = position.map(|at| &copies[at]).filter(|it| it.host.parse::<IpAddr>().is_err()) {
-            *attempt = OtherHost::Port(copy.host.clone(), wanted.port());
-        }
     }
 }
 

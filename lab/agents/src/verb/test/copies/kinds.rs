@@ -17,6 +17,8 @@ const STANDARDS: [(&str, FaceTransport, u16); 4] = [
 ];
 /// The corpus describes the Redfish service of a BMC in a folder of its own, whose name has this ending.
 const REDFISH_ENDING: &str = "-redfish";
+/// The name of the folder with the Redfish service of a vendor's other BMCs.
+const REDFISH_OF_VENDOR: &str = "redfish";
 /// Each lower port belongs to one protocol.
 const FIRST_FREE_PORT: u16 = 1024;
 
@@ -50,10 +52,8 @@ impl CopiedDevice {
             result => result?,
         };
         let id = spec.id.clone();
-        let other = id.strip_suffix(REDFISH_ENDING).map_or(format!("{id}{REDFISH_ENDING}"), str::to_owned);
-        let sibling = corpus.device(&other).ok().filter(|it| it.id == other && !Path::new(name).exists());
 
-        let mut kinds = kinds_of(&spec);
+        let kinds = kinds_of(&spec);
         if kinds.is_empty() {
             let words = format!(
                 "without a recording, a command can be tested only over IPMI, Redfish and SNMP, and {id} has none of \
@@ -61,8 +61,27 @@ impl CopiedDevice {
             );
             return Err(VerbError::new(ExitKind::Untested, words));
         }
-        kinds.extend(sibling.iter().flat_map(|sibling| kinds_of(sibling)));
-        Ok(Some(Self { id, kinds, corpus: corpus.clone() }))
+        let mut device = Self { id, kinds, corpus: corpus.clone() };
+        if !Path::new(name).exists() {
+            device.kinds.extend(device.other_half());
+        }
+        Ok(Some(device))
+    }
+
+    /// Returns the kinds that another folder describes for the same BMC: those of Redfish for IPMI, and the reverse.
+    fn other_half(&self) -> Vec<CopyKind> {
+        let has = |protocol| self.kinds.iter().any(|kind| kind.protocol == protocol);
+        let (vendor, _) = self.id.split_once('/').unwrap_or_default();
+        let of_vendor = format!("{vendor}/{REDFISH_OF_VENDOR}");
+        let candidates = match self.id.strip_suffix(REDFISH_ENDING) {
+            Some(model) => vec![model.to_owned()],
+            None if self.id == of_vendor => self.relatives_with("ipmi"),
+            None if has("ipmi") => vec![format!("{}{REDFISH_ENDING}", self.id), of_vendor],
+            None => Vec::new(),
+        };
+
+        let other = candidates.iter().find_map(|id| self.corpus.device(id).ok().filter(|it| it.id == *id));
+        other.iter().flat_map(|spec| kinds_of(spec)).filter(|kind| !has(kind.protocol)).collect()
     }
 
     /// Returns the kinds that a client may want on a port, the likeliest first.
@@ -79,12 +98,16 @@ impl CopiedDevice {
     /// Returns the protocol of a usual port, and the devices of the same vendor that have it.
     pub(super) fn relatives_on(&self, port: u16) -> Option<(&'static str, Vec<String>)> {
         let (protocol, ..) = STANDARDS.into_iter().find(|(.., usual)| *usual == port)?;
+        Some((protocol, self.relatives_with(protocol)))
+    }
+
+    fn relatives_with(&self, protocol: &str) -> Vec<String> {
         let vendor = self.id.split('/').next();
         let folders = self.corpus.all().ok().and_then(|all| all.folders().ok()).unwrap_or_default();
         let of_vendor =
             folders.into_iter().filter(|it| it.id.split('/').next() == vendor).flat_map(DeviceSpec::load);
         let fitting = of_vendor.filter(|spec| spec.faces.iter().any(|face| face.protocol() == protocol));
-        Some((protocol, fitting.map(|spec| spec.id.clone()).collect()))
+        fitting.map(|spec| spec.id.clone()).collect()
     }
 }
 

@@ -115,6 +115,16 @@ impl KnownLogins {
         secrets
     }
 
+    /// Gives a new copy the login of a call that has tried to reach it. That saves the run in which it would refuse.
+    pub(super) fn foresee(&self, copy: &mut DeviceCopy) {
+        let is_whole =
+            |call: &&CalledLogin| ["user", "password"].iter().all(|it| call.login.get(it).is_some());
+        let mut own = self.calls.iter().filter(|call| !call.is_for_snmp && call.names(&copy.host));
+        if let Some(call) = own.find(is_whole).filter(|_| copy.kind.protocol == "ipmi") {
+            copy.login.tried = vec![call.login.clone()];
+        }
+    }
+
     /// Gives another login to each copy that has refused the command. Returns whether there was any left to try.
     pub(super) fn correct(
         &self,

@@ -3,7 +3,7 @@
 use fencelab_common::terminal::harmless;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_exec::AgentExit;
-use fencelab_exec::sandbox::OtherHost;
+use fencelab_exec::sandbox::{BlockedAttempts, OtherHost};
 use fencelab_suites::TestedCommand;
 use fencelab_suites::model::run::DeviceRequest;
 
@@ -13,8 +13,6 @@ use super::kinds::CopiedDevice;
 
 const RECORD: &str =
     "record the command with `fencelab record`, and test that recording (docs/regressions/scripts.md)";
-/// The ports of Wake-on-LAN, SSH, Telnet, SNMP and IPMI.
-const DEVICE_PORTS: [u16; 6] = [7, 9, 22, 23, 161, 623];
 
 pub(super) struct RunReview<'a> {
     pub(super) device: &'a CopiedDevice,
@@ -106,9 +104,9 @@ impl RunReview<'_> {
             )
         } else if !visit.has_requests && copy.kind.transport == FaceTransport::Tls {
             format!(
-                "it contacts {name}, but sends no request over TLS. The copy's certificate is valid only for its address, \
-                 so give the command an address, or let it skip the check, as `curl -k` does. If {name} is a service \
-                 such as a webhook, leave that step out of the test.{}",
+                "it contacts {name}, but sends no request over TLS. If the command trusts only a certificate of its own, \
+                 let it skip the check, as `curl -k` does{}.{}",
+                self.advise_opening(&copy.host, copy.port),
                 self.last_message()
             )
         } else if let Some(read) = visit.refused_reads.first() {
@@ -165,23 +163,31 @@ impl RunReview<'_> {
         });
         let lack = last_refused
             .map(|quote| format!(" Before that, {quote}. If your device answers that, {RECORD}."));
-        Some(format!("{what}.{}{}", lack.unwrap_or_default(), self.last_message()))
+        let advice = lack.or_else(|| self.explain_forbidden_ping()).unwrap_or_default();
+        Some(format!("{what}.{advice}{}", self.last_message()))
     }
 
-    /// Never names the option for a host that may be a device, because each case would then really switch it.
+    /// Without a network of its own, the command has the machine's setting for pings without privileges.
+    fn explain_forbidden_ping(&self) -> Option<String> {
+        let advice = " Its ping has no privileges in the sandbox. Allow user namespaces (docs/reference/sandbox.md), or \
+                      run `sudo sysctl net.ipv4.ping_group_range='0 2147483647'`.";
+        let errors = String::from_utf8_lossy(&self.healthy.run.output.stderr);
+        errors.contains("ping: socket: ").then(|| advice.to_owned())
+    }
+
+    /// Only the copies that were written to are known to be devices. Without any, each host may be one.
     fn advise_opening(&self, host: &str, port: u16) -> String {
-        let mut devices =
-            self.healthy.visits().filter(|(_, visit)| visit.has_written()).map(|(copy, _)| copy).peekable();
-        if devices.peek().is_none()
-            || DEVICE_PORTS.contains(&port)
-            || devices.any(|it| it.host == host || it.port == port)
-        {
-            return ". If it is a service such as a webhook, leave that step out of the test".to_owned();
+        let devices = self.healthy.visits().filter(|(_, visit)| visit.has_written()).map(|(copy, _)| copy);
+        let mut attempt = BlockedAttempts {
+            hosts: vec![OtherHost::at(host, port)],
+            device_ports: devices.clone().map(|copy| copy.port).collect(),
+            device_hosts: devices.map(|copy| copy.host.clone()).collect(),
+            ..BlockedAttempts::default()
+        };
+        if attempt.device_ports.is_empty() {
+            attempt.device_ports.insert(port);
         }
-        format!(
-            ". If it is a service such as a webhook, add --allow-host {}; each run then really contacts it",
-            with_port(host, port)
-        )
+        format!(". {}", attempt.service_advice())
     }
 
     fn quote(&self, copy: &DeviceCopy, request: &DeviceRequest) -> String {
