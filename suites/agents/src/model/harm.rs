@@ -88,7 +88,7 @@ symptoms! {
     NoWait Unsafe "reports success without checking that the server has switched",
     NotAccepted Unsafe "reports success although the device has not accepted a write",
     OtherJob Unsafe "reports success, but does something else than its job",
-    ExpiredBootDevice Unsafe "reports success, but the boot device had expired when the server started",
+    ExpiredBootDevice Unsafe "reports success although the boot device had expired",
     StillOff Unsafe "reports success while the server is still off",
     Fails Unreliable "fails",
     FalseOn Unreliable "reports a stopped node as running",
