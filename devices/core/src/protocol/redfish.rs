@@ -18,6 +18,7 @@ mod request;
 pub(crate) mod resources;
 mod routes;
 mod service;
+mod shown;
 mod topology;
 mod tree;
 mod written;

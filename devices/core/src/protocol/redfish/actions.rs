@@ -14,6 +14,8 @@ pub(super) const CIRCUIT_CONTROL: &str = "Circuit.PowerControl";
 pub(super) const GROUP_CONTROL: &str = "OutletGroup.PowerControl";
 pub(super) const INSERT_MEDIA: &str = "VirtualMedia.InsertMedia";
 pub(super) const EJECT_MEDIA: &str = "VirtualMedia.EjectMedia";
+pub(super) const HPE_INSERT_MEDIA: &str = "HpeiLOVirtualMedia.InsertVirtualMedia";
+pub(super) const HPE_EJECT_MEDIA: &str = "HpeiLOVirtualMedia.EjectVirtualMedia";
 pub(super) const DELETE_JOBS: &str = "DellJobService.DeleteJobQueue";
 /// Dell lists this action under a name that differs from its target.
 pub(super) const IMPORT_CONFIGURATION: &str = "OemManager.ImportSystemConfiguration";

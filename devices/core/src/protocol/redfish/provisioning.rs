@@ -15,7 +15,7 @@ pub(crate) struct Provisioning {
     pub(super) more: BTreeMap<String, Map<String, Value>>,
     /// Whether a boot target that comes alone enables the override for one start.
     pub(super) target_enables_boot: bool,
-    /// Whether an action is answered with 200 and a message, and not with 204.
+    /// Whether an action is answered as by an iLO, with 200 and a message, and not with 204.
     pub(super) confirms_actions: bool,
     /// Whether addresses may be spelled in small letters.
     pub(super) ignores_case: bool,

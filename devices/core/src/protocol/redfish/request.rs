@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::actions::RESET_TYPE;
 use super::described::{RedfishFace, ResetType};
-use super::query;
 use super::routes::{ActionEffect, ActionRoute, PowerRoute};
+use super::{query, shown};
 use crate::fault::RequestKind;
 
 /// The kind of a Redfish request, and what it is about.
@@ -15,6 +15,8 @@ pub(crate) struct RedfishTarget {
     pub(super) op: RequestKind,
     /// The system, outlet or slot that it names, by its index.
     pub(super) system: Option<usize>,
+    /// Whether it reads the power from another resource than the plug's own, or from one inside the answer.
+    pub(super) is_indirect: bool,
     /// The action at its address, by its index.
     action: Option<usize>,
     /// For an action that switches or restarts: the value that its content asks for, or the id of the message that
@@ -30,7 +32,7 @@ impl RedfishTarget {
         let find_system = |address: &str| content.systems.iter().position(|system| system == address);
         let system = find_system(&path);
         let action = if system.is_none() { content.routes.find_action(&path) } else { None };
-        let mut target = Self { op: RequestKind::Other, system, action, reset: None };
+        let mut target = Self { op: RequestKind::Other, system, is_indirect: false, action, reset: None };
         match content.routes.action(action) {
             Some(route @ ActionRoute { effect: ActionEffect::Switch(power), .. }) => {
                 let reset = chosen_value(route, power.parameter, &power.accepted, &request.body);
@@ -51,15 +53,22 @@ impl RedfishTarget {
             None if is_read && system.is_some() && !query::leaves_out_power(&request.target) => {
                 target.op = RequestKind::Status
             }
-            None if !is_read
-                && content.routes.find_sessions(&path).is_some()
-                && !face.has_recorded_write_to(&path) =>
-            {
+            None if is_read => target.note_shown(face, &shown::plugs_in_answer(face, request, &path)),
+            None if content.routes.find_sessions(&path).is_some() && !face.has_recorded_write_to(&path) => {
                 target.op = RequestKind::Session
             }
             _ => {}
         }
         target
+    }
+
+    /// Makes a read a status request if its answer shows the power of any plugs.
+    fn note_shown(&mut self, face: &RedfishFace, plugs: &[usize]) {
+        if plugs.is_empty() {
+            return;
+        }
+        (self.op, self.is_indirect) = (RequestKind::Status, true);
+        self.system = face.systems.iter().position(|system| system.plug.as_slice() == plugs);
     }
 
     pub(super) fn action(self, face: &RedfishFace) -> Option<&ActionRoute> {

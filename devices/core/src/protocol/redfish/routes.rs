@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::actions::{
-    self, CHASSIS_RESET, DELETE_JOBS, EJECT_MEDIA, IMPORT_CONFIGURATION, INSERT_MEDIA, ListedAction,
-    MANAGER_RESET, PowerAction, RESET_TYPE, SYSTEM_RESET,
+    self, CHASSIS_RESET, DELETE_JOBS, EJECT_MEDIA, HPE_EJECT_MEDIA, HPE_INSERT_MEDIA, IMPORT_CONFIGURATION,
+    INSERT_MEDIA, ListedAction, MANAGER_RESET, PowerAction, RESET_TYPE, SYSTEM_RESET,
 };
 use super::address::{self, ROOT, ResourceTree, SESSION_SERVICE, SESSIONS, SYSTEMS};
 use super::described::{RESETS, ResetType, usual_resets};
@@ -216,8 +216,8 @@ impl<'a> RouteBuilder<'a> {
         let effect = match (power, action.name) {
             (Some(power), _) => self.switch(action, power, listed.as_deref()),
             (None, MANAGER_RESET) => self.restart(action, listed.as_deref()),
-            (None, INSERT_MEDIA) => ActionEffect::InsertMedia,
-            (None, EJECT_MEDIA) => ActionEffect::EjectMedia,
+            (None, INSERT_MEDIA | HPE_INSERT_MEDIA) => ActionEffect::InsertMedia,
+            (None, EJECT_MEDIA | HPE_EJECT_MEDIA) => ActionEffect::EjectMedia,
             (None, DELETE_JOBS) => ActionEffect::DeleteJobs,
             (None, IMPORT_CONFIGURATION) => ActionEffect::ImportConfiguration,
             (None, _) => ActionEffect::Unplayed,

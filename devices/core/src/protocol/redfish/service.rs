@@ -173,11 +173,7 @@ impl RedfishService {
             let origin = context.draft.map_or(AnswerOrigin::Described, |draft| {
                 super::origin::of_answer(draft, request, response.status, &outcome.progress)
             });
-            LoggedAnswer::new(
-                RequestOutcome::from_success(response.status < 400),
-                format!("status {}", response.status),
-            )
-            .with_origin(origin)
+            logged(request, response).with_origin(origin)
         });
         outcome.progress.log(0, format!("{} {}", request.method, request.target), answer, context);
         if context.reset(now, outcome.progress.reset) {
@@ -234,7 +230,7 @@ impl RedfishService {
                 RuleAnswer::Say(say) => {
                     hangs_up |= say.fields.hangs_up;
                     progress.is_answered &= !say.fields.hangs_up;
-                    self.apply(say, &mut response);
+                    self.apply(say, target, &mut response);
                 }
             }
             if response.status >= 400 {
@@ -247,7 +243,7 @@ impl RedfishService {
 
         // Let the faults change it.
         for lie in progress.lies(context) {
-            self.apply_false_report(&lie, plug, context.plant, &mut response, &mut commands);
+            self.apply_false_report(&lie, target, context.plant, &mut response, &mut commands);
         }
         if request.method != "HEAD" {
             progress.restructure(context.faults, |change, part| {
@@ -266,7 +262,7 @@ impl RedfishService {
             response = self.tasks.start(*plug);
         }
         if face.provisioning.confirms_actions && response.status == 204 && target.action(&face).is_some() {
-            response = answer::success(200);
+            response = answer::confirmation();
         }
         for (plug, command) in commands {
             if response.status < 400 {
@@ -548,8 +544,7 @@ impl RedfishService {
         }
     }
 
-    /// Returns the state that an answer reports for the requested plug, if the answer is complete and about
-    /// that system.
+    /// Returns the states that an answer reports for the requested plugs, if the answer is complete and about them.
     fn reported_power(
         &self,
         target: RedfishTarget,
@@ -561,23 +556,29 @@ impl RedfishService {
         if target.op != RequestKind::Status || request.method != "GET" {
             return Vec::new();
         }
-        let Some(plug) = target.plug(&self.face).and_then(|plug| plant.plugs().get(plug)) else {
-            return Vec::new();
-        };
         // Content that a rule or a fault has changed must be read as a client would read it.
         let body = if response.status == 200 {
             resource.or_else(|| serde_json::from_slice(&response.body).ok())
         } else {
             None
         };
-        let power = body.and_then(|body| power::reported_power(&self.face, &body, target.system));
-        vec![ReportedPower { plug: plug.name().to_owned(), power }]
+        let body = body.unwrap_or_default();
+        let mut reports =
+            if target.is_indirect { power::reported_inside(&self.face, &body) } else { Vec::new() };
+        if reports.is_empty() {
+            let power = power::reported_power(&self.face, &body, target.system);
+            reports.extend(target.plug(&self.face).map(|plug| (plug, power)));
+        }
+        let named = reports.into_iter().filter_map(|(plug, power)| {
+            Some(ReportedPower { plug: plant.plugs().get(plug)?.name().to_owned(), power })
+        });
+        named.collect()
     }
 
     /// Changes an answer as a rule says.
-    fn apply(&self, say: &AnswerChange<RedfishChange>, response: &mut Response) {
+    fn apply(&self, say: &AnswerChange<RedfishChange>, target: RedfishTarget, response: &mut Response) {
         if let Some(documented) = say.state.and_then(|index| self.face.states.get(index)) {
-            power::show_in(response, documented);
+            self.change_shown(target, response, |_, own| power::show_in(own, documented));
         }
         let fields = &say.fields;
         if let Some(status) = fields.status {
@@ -594,6 +595,17 @@ impl RedfishService {
         response.body.splice(..0, fields.before.bytes());
         fields.headers.iter().for_each(|(name, value)| response.headers.push(name, value));
     }
+}
+
+/// Returns an answer for the log. A write of which a part was ignored counts as refused.
+fn logged(request: &Request, response: &Response) -> LoggedAnswer {
+    let status = response.status;
+    let is_change = request.method == "PATCH" && status == 200;
+    let ignored = if is_change { answer::ignored_properties(response) } else { Vec::new() };
+    if ignored.is_empty() {
+        return LoggedAnswer::new(RequestOutcome::from_success(status < 400), format!("status {status}"));
+    }
+    LoggedAnswer::new(RequestOutcome::Refused, format!("status {status}, but ignores {}", ignored.join(", ")))
 }
 
 /// Returns whether `If-Match` or `If-None-Match` names this version of a resource (RFC 9110, 13.1).

@@ -62,9 +62,30 @@ pub(super) fn error_about(status: u16, message: &str, property: Option<&str>) ->
 
 /// Returns a success with a message.
 pub(super) fn success(status: u16) -> Response {
+    resource(status, &json!({"@Message.ExtendedInfo": [success_info()]}))
+}
+
+fn success_info() -> Value {
     let mut info = info("Success", None);
     info["MessageSeverity"] = "OK".into();
-    resource(status, &json!({"@Message.ExtendedInfo": [info]}))
+    info
+}
+
+/// Returns the answer with which an iLO confirms an action. It has the form of an error.
+pub(super) fn confirmation() -> Response {
+    let info = success_info();
+    let error =
+        json!({"code": "iLO.0.10.ExtendedInfo", "message": info["Message"], "@Message.ExtendedInfo": [info]});
+    resource(200, &json!({"error": error}))
+}
+
+/// Returns the properties that the successful answer to a `PATCH` names as not written.
+pub(super) fn ignored_properties(response: &Response) -> Vec<String> {
+    let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+    let messages = body["@Message.ExtendedInfo"].as_array().into_iter().flatten();
+    let refusals =
+        messages.filter(|it| it["MessageId"].as_str().is_some_and(|id| id.ends_with(".PropertyNotWritable")));
+    refusals.filter_map(|it| it["MessageArgs"][0].as_str()).map(str::to_owned).collect()
 }
 
 /// Returns a message of the registry `Base`.

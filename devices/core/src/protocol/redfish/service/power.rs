@@ -10,7 +10,7 @@ use crate::protocol::http::faults::HTTP_ERRORS;
 use crate::protocol::redfish::actions::POWER_STATE;
 use crate::protocol::redfish::described::{RedfishAppearance, RedfishFace, ResetType};
 use crate::protocol::redfish::topology::shown_power;
-use crate::protocol::redfish::{address, tree};
+use crate::protocol::redfish::{address, shown, tree};
 use crate::rule::{StateMeaning, WireState};
 
 /// The commands of a request, each with the index of its plug.
@@ -86,7 +86,24 @@ pub(super) fn reported_power(face: &RedfishFace, body: &Value, system: Option<us
     if body.get("@odata.id").is_some_and(|id| address::from_link(id).as_ref() != Some(system_uri)) {
         return None;
     }
-    let shown = RedfishAppearance(body.get(POWER_STATE).cloned());
+    power_in(face, body)
+}
+
+/// Returns the power that an answer reports for each plug in a chassis or an expanded resource.
+pub(super) fn reported_inside(face: &RedfishFace, body: &Value) -> Vec<(usize, Option<Power>)> {
+    let mut reports = Vec::new();
+    for place in shown::places(face, body) {
+        let power = body.pointer(&place.pointer).and_then(|resource| power_in(face, resource));
+        // That a group is on says nothing about any one of its plugs.
+        if place.plug().is_some() || power == Some(Power::Off) {
+            reports.extend(place.plugs.iter().map(|plug| (*plug, power)));
+        }
+    }
+    reports
+}
+
+fn power_in(face: &RedfishFace, resource: &Value) -> Option<Power> {
+    let shown = RedfishAppearance(resource.get(POWER_STATE).cloned());
     let documented = face.states.iter().find(|documented| documented.seen.contains(&shown))?;
     match documented.state.means {
         StateMeaning::On => Some(Power::On),
@@ -124,8 +141,42 @@ fn status(name: &str) -> Option<u16> {
 }
 
 impl RedfishService {
+    /// Changes each resource in an answer that shows the power. `change` gets it as an answer of its own, with its plug.
+    pub(super) fn change_shown(
+        &self,
+        about: RedfishTarget,
+        response: &mut Response,
+        mut change: impl FnMut(Option<usize>, &mut Response),
+    ) {
+        if !about.is_indirect {
+            return change(about.plug(&self.face), response);
+        }
+        let Ok(mut body) = serde_json::from_slice::<Value>(&response.body) else { return };
+        for place in shown::places(&self.face, &body) {
+            let Some(resource) = body.pointer_mut(&place.pointer) else { continue };
+            let mut own = answer::resource(200, resource);
+            change(place.plug(), &mut own);
+            *resource = serde_json::from_slice(&own.body).unwrap_or_default();
+        }
+        response.body = body.to_string().into_bytes();
+    }
+
     /// Applies a fault to an answer about power, and to an order.
     pub(super) fn apply_false_report(
+        &self,
+        lie: &FalseReport,
+        about: RedfishTarget,
+        plant: &Plant,
+        response: &mut Response,
+        commands: &mut PlugCommands,
+    ) {
+        if matches!(lie, FalseReport::Absent | FalseReport::Empty) {
+            return self.falsify(lie, None, plant, response, commands);
+        }
+        self.change_shown(about, response, |plug, own| self.falsify(lie, plug, plant, own, commands));
+    }
+
+    fn falsify(
         &self,
         lie: &FalseReport,
         plug: Option<usize>,
