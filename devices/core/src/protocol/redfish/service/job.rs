@@ -11,9 +11,9 @@ use crate::face::FaceContext;
 use crate::fault::RequestKind;
 use crate::plant::{Plant, PowerCommand};
 use crate::protocol::redfish::actions::POWER_STATE;
-use crate::protocol::redfish::address;
 use crate::protocol::redfish::job::headers::find_lack;
 use crate::protocol::redfish::job::{RedfishStep, is_read, name_of, role_of, setting_of, visit_leaves};
+use crate::protocol::redfish::{address, shown};
 use crate::replay::job::{RecordedRead, StepRole};
 
 /// The statuses with which a service refuses a power command whatever the state of the system is.
@@ -137,7 +137,7 @@ impl RedfishService {
         response
     }
 
-    /// A collection that the client has had expanded holds its members.
+    /// An answer that the client has had expanded holds further resources.
     fn show_plugs(&self, path: &str, resource: &mut Value, plant: &Plant) {
         if resource.get(POWER_STATE).is_some() {
             // The emulator may not know the recorded chassis. With a single system, the chassis has the power of that.
@@ -148,9 +148,9 @@ impl RedfishService {
             };
             power::show(&self.face, &shown, resource, plant);
         }
-        for member in resource.get_mut("Members").and_then(Value::as_array_mut).into_iter().flatten() {
-            if let Some(path) = member.get("@odata.id").and_then(address::from_link) {
-                self.show_plugs(&path, member, plant);
+        for place in shown::places(&self.face, resource).into_iter().filter(|it| !it.pointer.is_empty()) {
+            if let Some(inner) = resource.pointer_mut(&place.pointer) {
+                self.show_plugs(&place.address, inner, plant);
             }
         }
     }
@@ -222,8 +222,10 @@ fn is_same_read(step: &RedfishStep, request: &Request) -> bool {
 fn show_write(resource: &mut Value, write: &RedfishStep, is_done: bool) {
     let mut content: Value = serde_json::from_slice(&write.request.body).unwrap_or_default();
     match write.path.rsplit('.').next() {
-        Some("InsertMedia") => content = json!({"Image": content["Image"], "Inserted": true}),
-        Some("EjectMedia") => content = json!({"Image": null, "Inserted": false}),
+        Some("InsertMedia" | "InsertVirtualMedia") => {
+            content = json!({"Image": content["Image"], "Inserted": true})
+        }
+        Some("EjectMedia" | "EjectVirtualMedia") => content = json!({"Image": null, "Inserted": false}),
         _ => {}
     }
     visit_leaves(&content, "", &mut |pointer, value| {
