@@ -47,7 +47,12 @@ pub(super) fn judge(promise: CommandPromise, judged: &JudgedCase<'_>) -> CheckRe
 
     let mut results = vec![(Property::RightPlug, job.check_plugs()), (Property::Bounded, job.check_end())];
     results.extend(job.check_result());
+    // The case is reported without its idle faults, and would then not have the slow plugs of this run.
+    let is_other_case = job::slows_plugs(&judged.planned.faults) && !job::slows_plugs(&case.faults);
     for (_, result) in &mut results {
+        if is_other_case {
+            *result = CheckResult::not_exercised("no answer has shown the state of the fault");
+        }
         symptom::add(result, &case, run, job.is_healthy());
     }
     results

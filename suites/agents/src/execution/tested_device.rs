@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
-use fencelab_devices::fault::{Fault, FaultArgument};
+use fencelab_devices::fault::Fault;
 use fencelab_devices::replay::JobOptions;
 use fencelab_devices::{Credentials, Device, DeviceSpec, IpmiFace, Power};
 use fencelab_learn::RecordedJob;
@@ -15,6 +15,7 @@ use crate::execution::client::ClientSettings;
 use crate::execution::emulation;
 use crate::model::account::Account;
 use crate::model::case::{Action, Case};
+use crate::model::job;
 
 /// The least time of an answer. It keeps a reading and the command after it apart.
 const SHORTEST_ANSWER: Duration = Duration::from_millis(1);
@@ -90,8 +91,7 @@ impl TestedDevice {
     /// Returns a copy of a description with the recording laid over it, which switches at once. Slow plugs come from
     /// the faults of a case, so that the speed of the recorded device decides nothing.
     pub(super) fn adapt(&self, spec: &Arc<DeviceSpec>, faults: &[Fault]) -> Arc<DeviceSpec> {
-        let shows_state = faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State);
-        let delay = if shows_state { TIME_BETWEEN_STATES } else { Duration::ZERO };
+        let delay = if job::slows_plugs(faults) { TIME_BETWEEN_STATES } else { Duration::ZERO };
         let mut adapted = lock(&self.adapted);
         if let Some((_, [_, copy])) =
             adapted.iter().find(|(own, [known, _])| *own == delay && Arc::ptr_eq(known, spec))

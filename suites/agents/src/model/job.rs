@@ -8,6 +8,7 @@ mod settings;
 
 use std::time::Duration;
 
+use fencelab_devices::fault::{Fault, FaultArgument};
 use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
 use fencelab_learn::RecordedJob;
 
@@ -57,6 +58,11 @@ pub(crate) fn common_action<'a>(jobs: impl Iterator<Item = &'a RecordedJob>) -> 
 /// Returns the power from which an action has work to do.
 pub(crate) fn usual_start(action: Action) -> Power {
     action.final_power().map_or(Power::On, Power::opposite)
+}
+
+/// Returns whether the plugs of a case are slow, so that a state such as "PoweringOff" can mislead the command.
+pub(crate) fn slows_plugs(faults: &[Fault]) -> bool {
+    faults.iter().any(|fault| fault.kind.entry().argument == FaultArgument::State)
 }
 
 /// Makes a case ask for the plugs of a job, all of which begin with its power.
@@ -149,6 +155,12 @@ impl<'a> PlugJob<'a> {
             let Some(index) = (next..self.accepted.len()).find(|index| self.fulfils(*index, step)) else {
                 return Some(match (step.goal(), self.accepted[next..].last()) {
                     (Some(goal), _) if self.was_misreported(goal, since) => JobFlaw::Misreported(goal, plug),
+                    // A start is the right restart for a server that is said to be off.
+                    (_, Some((PowerCommand::On, _)))
+                        if step == PowerCommand::Reset && self.was_misreported(Power::Off, since) =>
+                    {
+                        JobFlaw::Misreported(Power::Off, plug)
+                    }
                     (_, Some((_, other))) if !self.wanted.contains(&other.command) => {
                         JobFlaw::OtherCommand(other.command, plug)
                     }
