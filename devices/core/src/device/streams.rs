@@ -21,6 +21,12 @@ impl Device {
         time
     }
 
+    /// Returns whether a client has begun a handshake. If that has failed, the device may have had no contact.
+    #[must_use]
+    pub fn has_begun_handshake(&self) -> bool {
+        self.handshakes > 0
+    }
+
     /// Connects a client to a stream endpoint. Over SSH, `user` is the user that [`admits`](Self::admits) has
     /// accepted.
     ///

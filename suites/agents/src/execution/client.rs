@@ -118,6 +118,8 @@ pub struct ClientOutput {
     pub blocked: BlockedAttempts,
     /// Whether it ran without the input that a person or another program may have given it.
     pub(crate) lacked_input: bool,
+    /// For each device, whether the command has begun a handshake there.
+    pub(crate) handshakes: Vec<bool>,
 }
 
 impl std::fmt::Debug for ClientOutput {
@@ -240,6 +242,8 @@ impl ClientRunner<'_> {
                 .call((command, &words, &sandbox), input, &devices, (time.clock(), folder.path()))
                 .await?;
             output.was_impatient = devices[position].with(|device, _| device.next_wake().is_some());
+            output.handshakes =
+                devices.iter().map(|it| it.with(|device, _| device.has_begun_handshake())).collect();
             if let Some(terminal) = &terminal {
                 terminal.catch_up().await;
             } else if !time.clock().is_virtual() {
@@ -385,6 +389,7 @@ impl ClientRunner<'_> {
         let (stdout, is_stdout_whole) = stdout.finish().await;
         let (stderr, is_stderr_whole) = stderr.finish().await;
         let output = ClientOutput {
+            handshakes: Vec::new(),
             stdout,
             stderr,
             is_cut: !(is_stdout_whole && is_stderr_whole),

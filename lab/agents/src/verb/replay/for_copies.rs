@@ -6,7 +6,7 @@ use fencelab_learn::NamedTranscript;
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::values::ValueKind;
-use fencelab_transcript::{EventKind, Side, Transcript, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::Secret;
 
 use super::command::{CommandArgs, UserCommand};
@@ -60,6 +60,8 @@ impl<'a> CopyCommand<'a> {
             login.further.privacy_password = keys.get("privacy-password").map(Secret::from);
         }
 
+        dialogue.iter().flat_map(redfish_segments).for_each(|segment| login.values.keep(segment));
+
         let mut redactor = Redactor::new(login.secrets.clone());
         let known =
             self.secrets.iter().map(String::as_str).chain(keys.into_iter().flat_map(DeviceLogin::secrets));
@@ -79,6 +81,16 @@ impl<'a> CopyCommand<'a> {
             is_fallback: false,
         })
     }
+}
+
+/// Returns the parts of the path in a request of Redfish, without the id of a session. They name resources and actions.
+fn redfish_segments(event: &TranscriptEvent) -> impl Iterator<Item = &str> {
+    let target = match &event.kind {
+        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => text.split(' ').nth(1),
+        _ => None,
+    };
+    let path = target.and_then(|target| target.strip_prefix("/redfish/")?.split(['?', '#', ';']).next());
+    path.into_iter().flat_map(|path| path.split('/')).take_while(|it| !it.eq_ignore_ascii_case("sessions"))
 }
 
 /// Masks the requests as the recorder would, because reports name the writes by their values. Nobody is asked about an

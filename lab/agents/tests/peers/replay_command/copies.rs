@@ -202,3 +202,97 @@ fn a_boot_device_expires_while_the_script_waits_but_not_while_the_bmc_restarts()
         .assert_never_prints("record");
     test(&fixture, "dell/idrac9 --no-wait --power on --fault 'bmc-reset(after,50s)@off'").assert_success();
 }
+
+fn curl(arguments: &str, path: &str) -> String {
+    format!("curl -gkfsS -m 20 -u root:{PASSWORD} {arguments} 'https://bmc1/redfish/v1/{path}'")
+}
+
+#[test]
+fn each_read_that_shows_the_power_gets_the_faults_of_a_status() {
+    for path in ["Systems?$expand=*($levels=1)", "Chassis/System.Embedded.1"] {
+        let (off, read) = (reset("bmc1", "ForceOff"), curl("", path));
+        let fixture = with_script(&format!("{off} || exit 1; ! {read} | grep -q '\"PowerState\":\"On\"'"));
+
+        test(&fixture, "dell/idrac9 --power on --fault 'state(powering-off)'").assert_exit(Exit::Findings);
+        test(&fixture, "dell/idrac9 --power on --fault 'not-done + state(power-off)'")
+            .assert_never_prints("UNSAFE");
+    }
+}
+
+#[test]
+fn a_state_that_no_answer_shows_gives_no_finding_about_a_healthy_device() {
+    test(&with_script(&reset("bmc1", "ForceOff")), "dell/idrac9 --power on --fault 'state(powering-off)'")
+        .assert_exit(Exit::Untested);
+}
+
+#[test]
+fn a_start_is_the_right_restart_for_a_server_that_is_said_to_be_off() {
+    let bmc = format!("{IPMITOOL} -H bmc1 -P {PASSWORD} power");
+    let fixture =
+        with_script(&format!("if {bmc} status | grep -q 'is off'; then {bmc} on; else {bmc} reset; fi"));
+
+    test(&fixture, "dell/idrac9 --power on --fault 'state(power-off)'")
+        .assert_prints("the command restarts the server")
+        .assert_never_prints("UNSAFE");
+}
+
+#[test]
+fn an_ignored_property_is_a_refused_write() {
+    let boot = r#"-X PATCH --json '{"Boot": {"BootSourceOverrideEnabled": "Once", "BootTarget": "Pxe"}}'"#;
+
+    test(&with_script(&curl(boot, "Systems/1")), &format!("hpe/ilo5 {HEALTHY}"))
+        .assert_exit(Exit::Untested)
+        .assert_prints("but ignores Boot/BootTarget");
+}
+
+#[test]
+fn a_failure_shows_the_last_request_and_no_password() {
+    let fail = "echo cannot go on with walnut or Maple41Zq; exit 1";
+    let off = reset("bmc1", "ForceOff").replace(PASSWORD, "walnut");
+    for (script, hint) in [
+        (fail.to_owned(), "Its output is left out"),
+        (format!("curl -ks https://bmc1/redfish/v1/; {fail}"), "Its output is left out"),
+        (format!("{off}; {fail}"), "ComputerSystem.Reset` with `status 204`. If the command works"),
+    ] {
+        test(&with_script(&script), &format!("dell/idrac9 {HEALTHY}"))
+            .assert_exit(Exit::Untested)
+            .assert_prints(hint)
+            .assert_never_prints("walnut")
+            .assert_never_prints("Maple41Zq");
+    }
+}
+
+#[test]
+fn the_path_of_a_write_is_no_secret() {
+    let insert = r#"-X PATCH --json '{"Image": "http://192.0.2.2/a.iso", "Inserted": true}'"#;
+
+    test(
+        &with_script(&curl(insert, "Managers/1/VirtualMedia/EXT1")),
+        &format!("lenovo/xcc-redfish {HEALTHY}"),
+    )
+    .assert_success()
+    .assert_prints("VirtualMedia/EXT1");
+}
+
+#[test]
+fn an_ilo_confirms_its_actions_in_the_form_of_an_error() {
+    let off = curl(r#"--json '{"ResetType": "ForceOff"}'"#, "Systems/1/Actions/ComputerSystem.Reset");
+    let insert = curl(
+        r#"--json '{"Image": "http://192.0.2.2/a.iso"}'"#,
+        "Managers/1/VirtualMedia/2/Actions/Oem/Hpe/HpeiLOVirtualMedia.InsertVirtualMedia",
+    );
+    for (device, action) in [("hpe/ilo4", &off), ("hpe/ilo5", &insert), ("hpe/ilo6-redfish", &off)] {
+        let fixture = with_script(&format!("{action} | grep -q '^{{\"error\":.*Success'"));
+
+        test(&fixture, &format!("{device} --no-wait {HEALTHY}")).assert_success();
+    }
+}
+
+#[test]
+fn a_port_of_the_scripts_choice_may_have_plain_http() {
+    let fixture = with_script(&reset("192.0.2.7:8000", "ForceOff").replace("https:", "http:"));
+
+    test(&fixture, &format!("dell/idrac9 --no-wait {HEALTHY}"))
+        .assert_success()
+        .assert_prints("on 192.0.2.7:8000, the command switches the server off");
+}

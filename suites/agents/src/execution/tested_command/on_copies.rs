@@ -7,6 +7,7 @@ use fencelab_devices::replay::UNRECORDED_WRITES_MAX;
 use fencelab_devices::{Device, Power, PowerCommand, RequestOutcome};
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::TranscriptEvent;
+use fencelab_transcript::redact::Redactor;
 
 use super::TestedCommand;
 use crate::execution::client::{ClientOutput, ClientRun, RunLimit};
@@ -44,6 +45,8 @@ pub struct CopyVisit {
     pub refused_writes: Vec<DeviceRequest>,
     /// The same for reads.
     pub refused_reads: Vec<DeviceRequest>,
+    /// The last request that is no part of a login or a logout.
+    pub last_request: Option<DeviceRequest>,
     /// All that was said.
     pub dialogue: Vec<TranscriptEvent>,
 }
@@ -71,7 +74,23 @@ impl TestedCommand {
 
         let exit = run.exit.clone();
         let visits = [run].into_iter().chain(others.into_iter().map(|other| other.run)).map(CopyVisit::of);
-        Ok(CopiesRun { exit, visits: visits.collect(), output })
+        let mut visits = Vec::from_iter(visits);
+        // A copy sees nothing of a client that distrusts its certificate, or that speaks no TLS.
+        for (visit, has_begun) in visits.iter_mut().zip(&output.handshakes) {
+            visit.made_contact |= has_begun;
+        }
+        Ok(CopiesRun { exit, visits, output })
+    }
+
+    /// Returns a line of its output without its secrets, and without any other value that may be one.
+    #[must_use]
+    pub fn mask_output(&self, line: &str) -> String {
+        let line = self.mask(line);
+        let mut redactor = Redactor::default();
+        for value in self.client.settings().values.unknown_in(&line) {
+            redactor.add_secret("token", &value.sent);
+        }
+        redactor.scan().mask_known(&line)
     }
 }
 
@@ -102,6 +121,7 @@ impl CopyVisit {
             has_settings: !notes.settings.is_empty(),
             refused_writes,
             refused_reads,
+            last_request: run.requests.iter().rfind(|it| it.kind != RequestKind::Session).cloned(),
             dialogue: run.dialogue,
         }
     }

@@ -4,8 +4,9 @@ use fencelab_common::terminal::harmless;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_exec::AgentExit;
 use fencelab_exec::sandbox::{BlockedAttempts, OtherHost};
-use fencelab_suites::TestedCommand;
 use fencelab_suites::model::run::DeviceRequest;
+use fencelab_suites::{CopyVisit, TestedCommand};
+use fencelab_transcript::{EventKind, MessageBody, Side};
 
 use super::SettledRun;
 use super::hosts::{DeviceCopy, target_of, with_port};
@@ -163,8 +164,18 @@ impl RunReview<'_> {
         });
         let lack = last_refused
             .map(|quote| format!(" Before that, {quote}. If your device answers that, {RECORD}."));
-        let advice = lack.or_else(|| self.explain_forbidden_ping()).unwrap_or_default();
-        Some(format!("{what}.{advice}{}", self.last_message()))
+        let advice = lack.or_else(|| self.explain_forbidden_ping()).or_else(|| self.describe_last_request());
+        Some(format!("{what}.{}{}", advice.unwrap_or_default(), self.last_message()))
+    }
+
+    /// A real device may answer in another way than the copy, even if both accept the request.
+    fn describe_last_request(&self) -> Option<String> {
+        let requests = self.healthy.visits().filter_map(|(copy, it)| Some((copy, it.last_request.as_ref()?)));
+        let (copy, last) = requests.max_by_key(|(_, request)| request.at)?;
+        Some(format!(
+            " In the end, {}. If the command works on your device, {RECORD}.",
+            self.quote(copy, last)
+        ))
     }
 
     /// Without a network of its own, the command has the machine's setting for pings without privileges.
@@ -196,14 +207,46 @@ impl RunReview<'_> {
             Some((method, path)) if !path.starts_with("redfish") => format!("{method} /…"),
             _ => self.masks.mask(&request.request),
         };
-        format!("{} as {} has answered `{shown}` with `{}`", copy.name(), copy.kind.spec.id, request.answer)
+        let answer = self.masks.mask(&request.answer);
+        format!("{} as {} has answered `{shown}` with `{answer}`", copy.name(), copy.kind.spec.id)
     }
 
     fn last_message(&self) -> String {
         let output = &self.healthy.run.output;
         let texts = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         let last = texts.iter().flat_map(|text| text.lines()).rfind(|line| !line.trim().is_empty());
-        let shown = last.map(|line| String::from_iter(self.masks.mask(line).chars().take(300)));
-        shown.map(|line| format!(" Its last message was: {line}")).unwrap_or_default()
+        match last {
+            None => String::new(),
+            Some(line) if self.knows_each_login() => {
+                format!(
+                    " Its last message was: {}",
+                    String::from_iter(self.masks.mask_output(line).chars().take(300))
+                )
+            }
+            Some(_) => format!(
+                " Its output is left out, because it may contain a password. To see it, point the command at \
+                 `fencelab emulate {}`.",
+                self.device.id
+            ),
+        }
     }
+
+    /// Any word can be a password, so only one that a copy has seen can be masked for certain.
+    fn knows_each_login(&self) -> bool {
+        let mut contacted = self.healthy.visits().filter(|(_, visit)| visit.made_contact).peekable();
+        contacted.peek().is_some() && contacted.all(|(copy, visit)| has_logged_in(copy, visit))
+    }
+}
+
+/// Redfish serves its root without a login.
+fn has_logged_in(copy: &DeviceCopy, visit: &CopyVisit) -> bool {
+    let mut requests = visit.dialogue.iter().filter_map(|event| match &event.kind {
+        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => {
+            Some(text.to_ascii_lowercase())
+        }
+        _ => None,
+    });
+    let has_login =
+        |request: String| request.contains("\nauthorization:") || request.contains("\nx-auth-token:");
+    visit.is_served && (copy.kind.protocol != "redfish" || requests.any(has_login))
 }
