@@ -47,6 +47,7 @@ pub mod setup;
 mod text;
 mod transcript;
 pub mod turns;
+pub mod uploads;
 pub mod values;
 mod version;
 mod writer;

@@ -305,6 +305,11 @@ impl Device {
         self.network.release_held();
     }
 
+    /// Until the next faults are set, alters each recorded answer that may show a write which has not happened.
+    pub fn alter_unsupported_reads(&mut self) {
+        self.faults.alters_unsupported_reads = true;
+    }
+
     /// Removes all faults.
     pub fn clear_faults(&mut self) {
         self.set_faults(Vec::new());

@@ -14,6 +14,8 @@
 //!
 //! - `exchange=N`: only the Nth request since the faults were set, and its answer;
 //!
+//! - `same-as=N`: the Nth request, and each later one with the same content (IPMI, Redfish and SNMP);
+//!
 //! - `after-order`: only the requests that follow the first power command;
 //!
 //! - `after-on`: only the requests that follow the first command to switch on;
@@ -153,6 +155,8 @@ pub struct FaultScope {
     /// Only the Nth request, from 1, and its answer. All requests since the faults were set are counted,
     /// whatever their kind. A repeated request is counted again.
     pub exchange: Option<u32>,
+    /// Only the Nth request, which is counted as for `exchange`, and each later one with the same content.
+    pub same_as: Option<u32>,
     /// Only the requests that follow the first power command.
     pub after_order: bool,
     /// Only the requests that follow the first command to switch on.
@@ -200,6 +204,13 @@ impl Fault {
     #[must_use]
     pub fn exchange(mut self, exchange: u32) -> Self {
         self.scope.exchange = Some(exchange);
+        self
+    }
+
+    /// Restricts the fault to the Nth request, from 1, and to its repetitions.
+    #[must_use]
+    pub fn same_as(mut self, exchange: u32) -> Self {
+        self.scope.same_as = Some(exchange);
         self
     }
 
@@ -309,6 +320,9 @@ impl fmt::Display for FaultScope {
         }
         if let Some(exchange) = self.exchange {
             write_part(format!("exchange={exchange}"))?;
+        }
+        if let Some(exchange) = self.same_as {
+            write_part(format!("same-as={exchange}"))?;
         }
         if self.after_order {
             write_part("after-order".to_owned())?;

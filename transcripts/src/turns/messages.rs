@@ -6,7 +6,7 @@ use std::time::Duration;
 use fencelab_secrets::http::{CONTENT_MAX, split, starts_message};
 
 use crate::redact::{OMITTED, PLACEHOLDER, body_from_bytes};
-use crate::{EventKind, Side, TranscriptEvent};
+use crate::{EventKind, Side, TranscriptEvent, uploads};
 
 /// The maximum size of a turn that is kept. Masking leaves out such long content anyway.
 const TURN_BYTES_MAX: usize = CONTENT_MAX + (1 << 20);
@@ -137,7 +137,13 @@ impl MessageTurns {
             return say(content).with(OMITTED, note);
         }
 
-        let event = say((self.unpack)(&content));
+        let content = (self.unpack)(&content);
+        if from == Side::Agent
+            && let Some((request, note)) = uploads::request_without_files(&content)
+        {
+            return say(request).with(OMITTED, note);
+        }
+        let event = say(content);
         if dropped == 0 {
             event
         } else {

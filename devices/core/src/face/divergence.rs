@@ -95,6 +95,15 @@ pub struct ReplayOutcome {
     /// The first read of a command whose answer may show a write that has not happened.
     #[serde(skip)]
     pub unsupported_read: Option<String>,
+    /// Whether such reads have got [other answers](crate::Device::alter_unsupported_reads) than the recorded ones.
+    #[serde(skip)]
+    pub has_altered_reads: bool,
+    /// The last read since the last write whose answer neither the recording nor the emulator knows.
+    #[serde(skip)]
+    pub unknown_read: Option<String>,
+    /// Whether the last request has changed a password, although the recording goes on after it.
+    #[serde(skip)]
+    pub ends_with_new_password: bool,
 }
 
 /// A request to a replay that takes another plug.
@@ -128,6 +137,20 @@ pub struct Counterpart {
 }
 
 impl ReplayOutcome {
+    /// Says what the emulated device lacks, if that may have made a command fail.
+    #[must_use]
+    pub fn describe_lack(&self) -> Option<String> {
+        if self.ends_with_new_password {
+            let words = "it has changed a password, but the emulated BMC keeps the old one, so a login with the new \
+                         password cannot be replayed or tested";
+            return Some(words.to_owned());
+        }
+        let read = self.unknown_read.as_ref()?;
+        Some(format!(
+            "neither the recording nor the emulator knows the answer to {read}; record the command again to add it"
+        ))
+    }
+
     /// Returns the divergence that decides. It is the first, because the client got an invented error for it.
     #[must_use]
     pub fn cause(&self) -> Option<&ReplayDivergence> {

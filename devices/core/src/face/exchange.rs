@@ -53,8 +53,14 @@ impl RequestProgress {
         }
     }
 
-    /// Applies the faults that end sessions or restart the controller, and returns whether the request is carried out.
+    /// Applies the faults that drop the request, end sessions or restart the controller, and returns whether the request
+    /// is carried out.
     pub(crate) fn begin(&mut self, context: &mut FaceContext<'_>) -> bool {
+        if let Some(fault) = context.faults.find_drop(self.now, self.op) {
+            self.note_fault(&fault);
+            self.is_answered = false;
+            return false;
+        }
         let reset_of = |_: &Fault, effect: &FaultEffect| match *effect {
             FaultEffect::EndSessions => Some((ResetPhase::Before, ResetKind::Sessions)),
             FaultEffect::Restart { phase, silence } => Some((phase, ResetKind::Bmc(silence))),

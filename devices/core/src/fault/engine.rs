@@ -25,6 +25,8 @@ pub(crate) struct FaultEngine {
     first_order: Option<u32>,
     /// The same for a command to switch on.
     first_on: Option<u32>,
+    /// Whether a recorded answer is altered if it may show a write that has not happened.
+    pub(crate) alters_unsupported_reads: bool,
 }
 
 /// Where a request stands among those since the faults were set.
@@ -48,6 +50,8 @@ struct ActiveFault {
     ended_by: Vec<Power>,
     /// When such a command takes effect.
     until: Option<Duration>,
+    /// For the scope `same-as`, the content of its request, and the number of the last request with that content.
+    repeated: Option<(Vec<u8>, u32)>,
 }
 
 impl fmt::Debug for ActiveFault {
@@ -80,6 +84,7 @@ impl ActiveFault {
         if scope.direction.is_some_and(|wanted| Some(wanted) != direction)
             || scope.on.is_some_and(|wanted| !wanted.covers(op))
             || scope.exchange.is_some_and(|wanted| wanted != position.exchange)
+            || scope.same_as.is_some() && self.repeated.as_ref().is_none_or(|it| it.1 != position.exchange)
             || scope.after_order && !position.is_after_order
             || scope.after_on && !position.is_after_on
         {
@@ -91,6 +96,10 @@ impl ActiveFault {
             && scope.first.is_none_or(|first| self.matches <= first)
             && scope.window.is_none_or(|window| now < since.saturating_add(window))
     }
+}
+
+fn drops_by_content(fault: &Fault) -> bool {
+    fault.kind == FaultKind::Drop && fault.scope.same_as.is_some() && fault.scope.direction.is_none()
 }
 
 impl FaultEngine {
@@ -106,13 +115,14 @@ impl FaultEngine {
                 effect: fault.kind.effect(),
                 ended_by: ended_by(&fault).unwrap_or_default(),
                 until: None,
+                repeated: None,
                 fault,
                 matches: 0,
                 since: None,
                 has_acted: false,
             })
             .collect();
-        Self { active, requests: 0, exchange: 0, first_order: None, first_on: None }
+        Self { active, ..Self::default() }
     }
 
     /// Returns whether a fault keeps a machine asleep.
@@ -149,6 +159,18 @@ impl FaultEngine {
         self.exchange = exchange;
     }
 
+    /// Notes the content of the current request, without what differs each time that it is sent.
+    pub(crate) fn note_content(&mut self, content: impl Fn() -> Vec<u8>) {
+        for active in self.active.iter_mut().filter(|active| active.fault.scope.same_as.is_some()) {
+            let content = content();
+            if active.fault.scope.same_as == Some(self.exchange)
+                || active.repeated.as_ref().is_some_and(|(known, _)| *known == content)
+            {
+                active.repeated = Some((content, self.exchange));
+            }
+        }
+    }
+
     /// Notes the kind of the current request, and returns its position.
     fn locate(&mut self, op: RequestKind) -> RequestPosition {
         if RequestKind::Control.covers(op) {
@@ -183,6 +205,12 @@ impl FaultEngine {
         self.faults().filter(move |fault| !has_acted(fault))
     }
 
+    /// Returns the fault that drops the current request for its content, which the network cannot read.
+    pub(crate) fn find_drop(&mut self, now: Duration, op: RequestKind) -> Option<String> {
+        let mut acting = self.acting(now, op, |fault, _| drops_by_content(fault).then_some(()));
+        acting.pop().map(|((), fault)| fault)
+    }
+
     /// Applies the faults of the network to a datagram, and returns what is left of it.
     pub(crate) fn apply_to_datagram(
         &mut self,
@@ -193,7 +221,7 @@ impl FaultEngine {
         let (now, position) = (datagram.due, self.locate(op));
         let mut datagrams = vec![datagram];
         for active in &mut self.active {
-            if !matches!(active.effect, FaultEffect::Datagram(_)) {
+            if !matches!(active.effect, FaultEffect::Datagram(_)) || drops_by_content(&active.fault) {
                 continue;
             }
             let acts = active.count_and_decide(now, Some(direction), op, position);

@@ -239,6 +239,10 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                     reject_repeat(scope.exchange.is_some())?;
                     scope.exchange = Some(count(value)?);
                 }
+                "same-as" => {
+                    reject_repeat(scope.same_as.is_some())?;
+                    scope.same_as = Some(count(value)?);
+                }
                 "nth" => {
                     reject_repeat(scope.nth.is_some())?;
                     scope.nth = Some(count(value)?);
@@ -260,7 +264,7 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                     scope.plug = Some(value.text.to_owned());
                 }
                 other => {
-                    let hint = suggest(other, ["exchange", "nth", "first", "for", "plug"]);
+                    let hint = suggest(other, ["exchange", "same-as", "nth", "first", "for", "plug"]);
                     return Err(name.error(format!("unknown scope `{other}`"), hint));
                 }
             },
@@ -292,7 +296,15 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                         .map(FaultDirection::name)
                         .into_iter()
                         .chain(RequestKind::ALL.map(RequestKind::name))
-                        .chain(["after-order", "after-on", "exchange=", "nth=", "first=", "for="]);
+                        .chain([
+                            "after-order",
+                            "after-on",
+                            "exchange=",
+                            "same-as=",
+                            "nth=",
+                            "first=",
+                            "for=",
+                        ]);
                     return Err(
                         name.error(format!("unknown scope `{}`", name.text), suggest(name.text, words))
                     );
@@ -394,6 +406,7 @@ mod tests {
                         direction,
                         on: op.map(|index| RequestKind::ALL[index]),
                         exchange,
+                        same_as: nth,
                         nth,
                         first,
                         window: window.map(Duration::from_nanos),

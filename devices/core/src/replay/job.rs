@@ -143,9 +143,9 @@ pub(crate) struct RecordedRead<'a, E> {
     /// The writes that the device has accepted, but that were recorded after the answer.
     pub(crate) later: Vec<&'a E>,
     name: &'a str,
-    /// Whether it was recorded after any other write that the device has not accepted. No standard says what that changes.
-    follows_unknown_effect: bool,
-    /// The same read before that write.
+    /// The other writes before it that the device has not accepted. No standard says what they change.
+    pub(crate) unknown_effects: Vec<&'a E>,
+    /// The same read before the first of those.
     before_effect: Option<&'a E>,
 }
 
@@ -212,13 +212,14 @@ impl<E> JobProgress<E> {
                 shown.iter().filter(|it| (**it < index) == is_before && self.played[**it] != is_before);
             chosen.map(|it| &steps[*it].exchange).collect()
         };
-        let unknown_effect = (0..index).find(|it| {
+        let unknown_effects = Vec::from_iter((0..index).filter(|it| {
             steps[*it].writes() && steps[*it].is_accepted && !self.played[*it] && !shown.contains(it)
-        });
-        let before_effect = unknown_effect.and_then(|write| reads.iter().rfind(|read| **read < write));
+        }));
+        let before_effect =
+            unknown_effects.first().and_then(|write| reads.iter().rfind(|read| *read < write));
         Some(RecordedRead {
             name: &steps[index].name,
-            follows_unknown_effect: unknown_effect.is_some(),
+            unknown_effects: unknown_effects.iter().map(|write| &steps[*write].exchange).collect(),
             before_effect: before_effect.map(|read| &steps[*read].exchange),
             exchange: &steps[index].exchange,
             took: self.delay_of(index),
@@ -228,13 +229,32 @@ impl<E> JobProgress<E> {
     }
 
     /// Notes that the client gets a recorded answer. After a write that has not happened, the recording supports that answer
-    /// only if it was the same before the write.
-    pub(crate) fn note_answer(&mut self, read: &RecordedRead<'_, E>, is_same_answer: fn(&E, &E) -> bool) {
-        if read.follows_unknown_effect
-            && !read.before_effect.is_some_and(|it| is_same_answer(it, read.exchange))
+    /// only if it was the same before the write. Returns whether the answer has to be altered, which `alters` asks for.
+    #[must_use]
+    pub(crate) fn note_answer(
+        &mut self,
+        read: &RecordedRead<'_, E>,
+        is_same_answer: fn(&E, &E) -> bool,
+        alters: bool,
+    ) -> bool {
+        if read.unknown_effects.is_empty()
+            || read.before_effect.is_some_and(|it| is_same_answer(it, read.exchange))
         {
-            self.outcome.unsupported_read.get_or_insert_with(|| read.name.to_owned());
+            return false;
         }
+        self.outcome.unsupported_read.get_or_insert_with(|| read.name.to_owned());
+        self.outcome.has_altered_reads |= alters;
+        alters
+    }
+
+    /// Notes a read whose answer the emulator does not know either.
+    pub(crate) fn note_unknown_read(&mut self, name: String) {
+        self.outcome.unknown_read = Some(name);
+    }
+
+    /// Notes whether the latest request has changed a password that the later ones may need.
+    pub(crate) fn note_new_password(&mut self, is_new: bool) {
+        self.outcome.ends_with_new_password = is_new;
     }
 
     /// Notes a read that the recording lacks. It is harmless, but may explain why the client fails.
@@ -285,6 +305,9 @@ impl<E> JobProgress<E> {
         let step = &self.script.steps[index];
         if is_accepted && let Some(setting) = step.setting() {
             context.note_setting(now, setting.clone());
+        }
+        if is_accepted {
+            self.outcome.unknown_read = None;
         }
         if is_accepted && step.is_power() {
             self.is_unchecked.get_or_insert(true);
@@ -399,7 +422,7 @@ mod tests {
             let mut progress = JobProgress::new(&script);
             progress.played[recorded.find('B').unwrap()] = true;
             let read = progress.read(&script, |it| it.0 == 'x', |_| false).unwrap();
-            progress.note_answer(&read, is_same_answer);
+            assert!(!progress.note_answer(&read, is_same_answer, false));
             progress.outcome().unsupported_read.is_none()
         };
 

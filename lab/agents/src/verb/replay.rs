@@ -1,6 +1,7 @@
 //! `fencelab replay`: plays transcripts to their agents or to the user's command, or serves one.
 
 mod agents;
+mod called_logins;
 mod client;
 mod command;
 mod endpoint;

@@ -86,7 +86,7 @@ pub(crate) fn invented_result(case: &Case, played: &PlayedCase) -> Option<CheckR
 
 /// Returns a read of a user's command whose recorded answer may show a write that has not happened.
 fn unsupported_read(run: &AgentRun) -> Option<&String> {
-    run.device.as_ref()?.replay.as_ref()?.unsupported_read.as_ref()
+    run.replay_outcome()?.unsupported_read.as_ref()
 }
 
 /// Returns what is invented about a whole case, whatever the agent asks.

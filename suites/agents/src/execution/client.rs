@@ -55,6 +55,12 @@ pub trait ClientCommand: std::fmt::Debug + Send + Sync {
     /// # Errors
     /// A device cannot be served.
     fn prepare(&self, devices: &[DeviceHandle], launcher: &[String]) -> Result<PreparedClient, String>;
+
+    /// Returns the login with which its tools were called for the device at a position, unless that is `current`. It is
+    /// known after the first run, and after each run that follows a new login.
+    fn called_login(&self, _position: usize, _current: &Credentials) -> Option<Credentials> {
+        None
+    }
 }
 
 /// The facts about a [`ClientCommand`].
@@ -311,9 +317,10 @@ impl ClientRunner<'_> {
         redactor.extend(masker.redactor().scan().secrets());
 
         let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
-        let divergences = outcome
-            .flat_map(|it| it.divergences.iter_mut().chain(&mut it.unrecorded_read))
-            .map(|it| &mut it.came);
+        let divergences = outcome.flat_map(|it| {
+            let requests = it.divergences.iter_mut().chain(&mut it.unrecorded_read);
+            requests.map(|request| &mut request.came).chain(&mut it.unknown_read)
+        });
         for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
             *text = redactor.mask_quotation(text);
         }

@@ -217,21 +217,57 @@ impl<'a> CaseRack<'a> {
             run.call.command = command.shown_words();
             runner.masked(run)
         };
-        if let Some(run) = self.derive(&key) {
-            return Ok(masked(run));
-        }
+        let start = self.now;
+        let mut run = match self.derive(&key) {
+            Some(run) => run,
+            None => self.play_command(command, &runner, key)?,
+        };
 
+        // If the command also reports success after other answers, the recorded ones have not misled it.
+        if command.may_be_misled(position, &run) {
+            let mut devices = emulation::create_devices(self.spec, self.case, &self.account, false);
+            devices.0.advance(start);
+            devices.1.advance(start);
+            devices.0.alter_unsupported_reads();
+            let altered = self.start_command(command, &runner, (devices, start), false)?.run;
+            if command.may_be_misled(position, &altered)
+                && altered.replay_outcome().is_some_and(|outcome| outcome.has_altered_reads)
+                && let Some(outcome) = run.device.as_mut().and_then(|device| device.replay.as_mut())
+            {
+                outcome.unsupported_read = None;
+            }
+        }
+        Ok(masked(run))
+    }
+
+    /// Runs a user's command on these devices and the healthy rest of its rack, from the given time on.
+    fn start_command(
+        &mut self,
+        command: &TestedCommand,
+        runner: &ClientRunner<'_>,
+        (devices, start): ((Device, Device), Duration),
+        record: bool,
+    ) -> Result<ClientRun, NotPlayed> {
         self.has_started_agent = true;
-        let time = self.executor.processes.start_clock(self.settings.is_virtual, self.now, None)?;
-        let (devices, others) =
-            (self.create_devices(self.settings.record), command.other_devices(position, self.case.power));
-        let result =
-            runner.run_on(&time, devices, others, self.settings.record).map_err(|failure| match failure {
-                ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
-                ClientFailure::Failed(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
-                ClientFailure::Failed(why) => io::Error::other(why).into(),
-            })?;
-        let outcome = command.judge_others(position, &result);
+        let time = self.executor.processes.start_clock(self.settings.is_virtual, start, None)?;
+        let others = command.other_devices(command.position_of_faulty(self.case), self.case.power);
+        runner.run_on(&time, devices, others, record).map_err(|failure| match failure {
+            ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
+            ClientFailure::Failed(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
+            ClientFailure::Failed(why) => io::Error::other(why).into(),
+        })
+    }
+
+    /// Plays the case with a user's command, and remembers that run.
+    fn play_command(
+        &mut self,
+        command: &TestedCommand,
+        runner: &ClientRunner<'_>,
+        key: CallKey,
+    ) -> Result<AgentRun, NotPlayed> {
+        let devices = self.create_devices(self.settings.record);
+        let result = self.start_command(command, runner, (devices, self.now), self.settings.record)?;
+        let outcome = command.judge_others(command.position_of_faulty(self.case), &result);
         let ClientRun { mut run, output, mut known, .. } = result;
         command.note_end(self.case, &run);
         if !command.note_blocked(&output.blocked) {
@@ -241,7 +277,7 @@ impl<'a> CaseRack<'a> {
             process.get_or_insert_default().rack = outcome.clone();
         }
         self.remember(key, &run, known);
-        Ok(masked(run))
+        Ok(run)
     }
 
     /// Plays the first call, if one is due, and changes the device to what the second call is to find.

@@ -16,6 +16,7 @@ use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_exec::sandbox::BlockedAttempts;
 use fencelab_learn::RecordedJob;
 use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::uploads;
 
 pub use self::on_copies::{CopiesRun, CopyVisit};
 use crate::execution::client::{
@@ -110,6 +111,12 @@ impl DeviceVisit {
         !self.writes.is_empty() || device.is_standard && outcome.is_some_and(|it| it.answered > 0)
     }
 
+    /// Says what the emulated device lacks, if that may have made the command fail.
+    #[must_use]
+    pub fn describe_lack(&self) -> Option<String> {
+        self.run.replay_outcome()?.describe_lack()
+    }
+
     fn has_written(&self) -> bool {
         !self.writes.is_empty() || !setting_exchanges(&self.run).is_empty()
     }
@@ -120,6 +127,11 @@ fn setting_exchanges(run: &AgentRun) -> Vec<u32> {
     let mut exchanges = Vec::from_iter(settings.map(|setting| setting.exchange));
     exchanges.dedup();
     exchanges
+}
+
+fn command_exchanges(run: &AgentRun) -> Vec<u32> {
+    let commands = run.requests.iter().filter(|request| request.orders().next().is_some());
+    commands.map(|request| request.exchange).collect()
 }
 
 impl TestedCommand {
@@ -241,8 +253,16 @@ impl TestedCommand {
         let tapes =
             [result.tape.as_deref()].into_iter().chain(result.others.iter().map(|other| other.tape.as_ref()));
         let mut first_change = None;
-        for (device, tape) in self.devices.iter_mut().zip(tapes) {
-            let shown = tape.and_then(|tape| shown_login::find(tape, &device.credentials));
+        let runs = [&result.run].into_iter().chain(result.others.iter().map(|other| &other.run));
+        for (position, (device, (tape, run))) in self.devices.iter_mut().zip(tapes.zip(runs)).enumerate() {
+            let mut shown = tape.and_then(|tape| shown_login::find(tape, &device.credentials));
+            if shown.is_none() && run.device.as_ref().is_some_and(|notes| notes.orders.is_empty()) {
+                shown =
+                    tape.and_then(|it| shown_login::find_typed(it, &device.recording, &device.credentials));
+            }
+            if shown.is_none() && run.was_kept_out() {
+                shown = self.client.called_login(position, &device.credentials);
+            }
             let login = shown.or(first_change.clone()).filter(|_| device.settings.login.takes_any_password);
             if let Some(login) = login.filter(|login| *login != device.credentials) {
                 first_change.get_or_insert(login.clone());
@@ -278,6 +298,7 @@ impl TestedCommand {
                 is_fallback: device.is_fallback,
                 unwatched: job::unwatched_states(&visit.run),
                 setting_exchanges: setting_exchanges(&visit.run),
+                command_exchanges: command_exchanges(&visit.run),
                 reads_raw_answers,
             });
         }
@@ -347,6 +368,21 @@ impl TestedCommand {
         }
         outcome.has_fallen_back = !fallbacks.is_empty() && fallbacks.into_iter().all(|is_done| is_done);
         outcome
+    }
+
+    /// Returns whether a run reports success without the job of the device at a position, after a read whose recorded
+    /// answer may have misled it.
+    pub(crate) fn may_be_misled(&self, position: usize, run: &AgentRun) -> bool {
+        run.exit.is_success()
+            && run.replay_outcome().is_some_and(|outcome| outcome.unsupported_read.is_some())
+            && job::find_flaw(&self.jobs[position].writes, self.promise, run).is_some()
+    }
+
+    /// Says which recorded requests cannot be compared with those of the command.
+    pub(crate) fn describe_uncompared(&self) -> impl Iterator<Item = String> {
+        let recorded = self.devices.iter().filter(|device| !device.is_copy);
+        recorded
+            .filter_map(|it| Some(format!("{}: {}", it.name, uploads::describe_uncompared(&it.recording)?)))
     }
 
     /// Returns what a fallback has to do for the device at a position. Its recording switches one plug for each device,

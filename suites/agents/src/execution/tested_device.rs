@@ -52,7 +52,7 @@ pub struct TestedDevice {
     pub(super) settings: Arc<ClientSettings>,
     /// The login that it accepts.
     pub(super) credentials: Credentials,
-    recording: Transcript,
+    pub(super) recording: Transcript,
     /// Each description that was asked for, with its delay and its [adapted](Self::adapt) copy.
     adapted: Mutex<Vec<(Duration, [Arc<DeviceSpec>; 2])>>,
 }

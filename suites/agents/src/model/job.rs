@@ -36,6 +36,8 @@ pub struct DeviceJob {
     pub unwatched: Vec<Power>,
     /// The exchanges of a healthy run in which the command writes a setting.
     pub setting_exchanges: Vec<u32>,
+    /// Those in which it sends a power command.
+    pub command_exchanges: Vec<u32>,
     /// Whether the command decodes the bytes of answers by itself, as with `ipmitool raw`.
     pub reads_raw_answers: bool,
 }

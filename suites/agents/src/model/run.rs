@@ -169,6 +169,16 @@ pub struct AgentRun {
 }
 
 impl AgentRun {
+    /// Returns how it has followed the recording of its device, if there is one.
+    pub(crate) fn replay_outcome(&self) -> Option<&fencelab_devices::replay::ReplayOutcome> {
+        self.device.as_ref()?.replay.as_ref()
+    }
+
+    /// Returns whether it has tried a device with a recording, and has not got beyond the login.
+    pub(crate) fn was_kept_out(&self) -> bool {
+        self.made_contact && self.replay_outcome().is_some_and(|outcome| outcome.answered == 0)
+    }
+
     /// Masks the [other secrets](AgentResult::other_secrets) of the agent in what has reached the devices.
     #[must_use]
     pub fn without_secrets(mut self, secrets: &SecretScan) -> Self {

@@ -67,7 +67,7 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
                            one; let it send the same requests in the same order each time";
             report.add_trouble(UntestedPart::new(UntestedReason::Other, message.to_owned()));
         }
-        for problem in blocked.describe_paths() {
+        for problem in blocked.describe_paths().into_iter().chain(command.describe_uncompared()) {
             report.add_trouble(UntestedPart::new(UntestedReason::Other, problem));
         }
     }
@@ -170,8 +170,8 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
         }
         return format!(
             "{name} was not judged. The command went on after a write that had not happened, and the recording does not \
-             show the answer to {read} without that write. Stop when a write fails, or record a run that also makes this \
-             request right before the write"
+             show the answer to {read} without that write, on which the result depends. Stop when a write fails, or \
+             record a run that also makes this request right before the write"
         );
     }
     if let Some(call) = case.request.as_ref().filter(|_| !pair.spec.is_draft()) {

@@ -381,6 +381,7 @@ fn simpler_faults(fault: &Fault) -> Vec<Fault> {
     add_variant(&|scope| scope.first = None);
     add_variant(&|scope| scope.window = None);
     add_variant(&|scope| scope.exchange = None);
+    add_variant(&|scope| scope.same_as = None);
     // The time is zero for a fault that takes none. Whole milliseconds keep the expression short.
     let mut values = fault.kind.arguments();
     values.time = Duration::from_millis(u64::try_from(values.time.as_millis() / 2).unwrap_or(u64::MAX));

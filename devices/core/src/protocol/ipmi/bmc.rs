@@ -298,6 +298,7 @@ impl Bmc {
             refused.data.clear();
             return IpmiOutcome::new(refused, progress);
         }
+        self.note_content(request, context);
         let is_carried_out = progress.begin(context);
         if !is_carried_out {
             return IpmiOutcome { response: None, progress };
@@ -312,7 +313,7 @@ impl Bmc {
         // A rule, a fault or the recording may refuse the command after all. Its effects are then undone below.
         let saved_settings = self.controller.memory.clone();
         let saved_boot = context.plant.boot_state(plug);
-        let mut of_job = self.ask_job(request);
+        let mut of_job = self.ask_job(request, context);
         of_job.response.take_if(|_| boot_options::reads_expired(now, request, plug, context.plant));
         progress.delay = of_job.delay;
         let rule = if of_job.response.is_some() {

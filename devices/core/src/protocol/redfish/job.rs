@@ -1,6 +1,7 @@
 //! The recorded job of a command on a Redfish service: which requests read, and what the others write.
 
 pub(super) mod headers;
+pub(super) mod made_up;
 pub(super) mod sessions;
 
 use std::sync::Arc;
@@ -91,8 +92,8 @@ impl RedfishFace {
                 && !exchange.has_field("x-auth-token")
         });
         let is_same = |one: &RedfishStep, other: &RedfishStep| {
-            let [one, other] =
-                [one, other].map(|it| (&it.request.method, &it.request.target, &it.request.body));
+            let [one, other] = [one, other]
+                .map(|it| (&it.request.method, &it.request.target, &it.request.body, &it.exchange.omitted));
             one == other
         };
 
@@ -125,9 +126,7 @@ impl RedfishFace {
             name: name_of(&request),
             line: exchange.line,
             at: exchange.at,
-            is_accepted: exchange
-                .response(None)
-                .is_some_and(|it| it.status < if is_read(&request) { 400 } else { 304 }),
+            is_accepted: exchange.response(None).is_some_and(|it| accepts(&request, it.status)),
             took: exchange.delay,
             exchange: RedfishStep { path: address::from_target(&request.target), request, exchange },
         })
@@ -138,6 +137,12 @@ impl RedfishFace {
 pub(super) fn is_read(request: &Request) -> bool {
     matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS")
         && address::from_target(&request.target).starts_with("/redfish")
+}
+
+/// Returns whether a status says that a request has worked. Any other redirect of a write asks the client to send it
+/// elsewhere, but 303 leads to its result (RFC 9110, 15.4.4).
+pub(super) fn accepts(request: &Request, status: u16) -> bool {
+    if is_read(request) { status < 400 } else { status < 300 || status == 303 }
 }
 
 /// Names a request without its query and its content, which may hold secrets.

@@ -30,11 +30,13 @@ use crate::fault::RequestKind;
 use crate::origin::AnswerOrigin;
 use crate::plant::Plant;
 use crate::protocol::http::replay::script::ClientSecrets;
+use crate::protocol::http::replay::script::in_usual_form;
 use crate::protocol::http::server::HttpHandler;
 use crate::protocol::redfish::address::{self, ACCOUNTS, ROOT, ResourceTree, SESSIONS, SUBSCRIPTIONS};
 use crate::protocol::redfish::described::{RedfishChange, RedfishFace, RedfishMatch};
 use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::job::RedfishStep;
+use crate::protocol::redfish::job::accepts;
 use crate::protocol::redfish::query::Query;
 use crate::protocol::redfish::request::RedfishTarget;
 use crate::protocol::redfish::routes::{ActionEffect, ActionRoute};
@@ -191,6 +193,9 @@ impl RedfishService {
         context: &mut FaceContext<'_>,
     ) -> RedfishOutcome {
         let mut progress = RequestProgress::new(now, target.op);
+        context.faults.note_content(|| {
+            [request.method.as_bytes(), request.target.as_bytes(), &in_usual_form(&request.body)].concat()
+        });
         let is_carried_out = !context.rules.is_restarting(now) && progress.begin(context);
         if !is_carried_out {
             return RedfishOutcome { response: None, resource: None, hangs_up: true, progress };
@@ -272,7 +277,13 @@ impl RedfishService {
         }
         let is_done = rule.is_none_or(|rule| rule.done && !matches!(rule.answer, RuleAnswer::Silence));
         if response.status != 401 {
-            self.tell_job(now, (request, target), write, is_done && response.status < 400, context);
+            self.tell_job(
+                now,
+                (request, target),
+                write,
+                is_done && accepts(request, response.status),
+                context,
+            );
         }
         if restarts && is_done && response.status < 400 {
             progress.effects.push(RequestEffect::ManagerRestart);

@@ -290,6 +290,7 @@ impl SnmpAgent {
     ) {
         let progress = &mut outcome.progress;
         let now = progress.now;
+        context.faults.note_content(|| format!("{:?} {:?}", pdu.kind, pdu.bindings).into_bytes());
         let is_carried_out = progress.begin(context);
         if !is_carried_out {
             return;

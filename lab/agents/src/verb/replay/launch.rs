@@ -7,11 +7,13 @@ use std::sync::{Arc, Mutex};
 
 use fencelab_base::sync::lock;
 use fencelab_common::exit::{ExitKind, OrExit, VerbError};
+use fencelab_devices::Credentials;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_exec::sandbox::{FixedDevice, Sandbox};
 use fencelab_serve::{DeviceHandle, EndpointSecurity, Network};
 use fencelab_suites::replay::{ClientCommand, ClientSettings, PreparedClient, RunError};
 
+use super::called_logins::{CalledLogins, may_learn_login};
 use super::client::TranscriptClient;
 use super::endpoint::ReplayEndpoint;
 use super::for_test::ChosenRecording;
@@ -34,6 +36,7 @@ pub(crate) struct RackClient {
     routes: Vec<ClientRoute>,
     /// Why the devices could not be served, with the exit code for that.
     failure: Mutex<Option<VerbError>>,
+    called: CalledLogins,
 }
 
 impl RackClient {
@@ -46,7 +49,7 @@ impl RackClient {
         {
             give_names_own_addresses(&mut routes);
         }
-        Arc::new(Self { clients, routes, failure: Mutex::default() })
+        Arc::new(Self { clients, routes, failure: Mutex::default(), called: CalledLogins::default() })
     }
 
     pub(crate) fn of(recordings: &[ChosenRecording]) -> Arc<Self> {
@@ -83,7 +86,11 @@ impl RackClient {
         let words = fill(&first.text.words, &endpoints[0]);
         let terminal = endpoints[0].terminal.take();
         let endpoints = endpoints.into_iter().map(|endpoint| endpoint.socket).collect();
-        Ok(PreparedClient { command, words, input, endpoints, terminal, sandbox })
+        let mut prepared = PreparedClient { command, words, input, endpoints, terminal, sandbox };
+        if self.clients.iter().any(|client| may_learn_login(client)) {
+            self.called.watch(&mut prepared);
+        }
+        Ok(prepared)
     }
 
     /// Opens the endpoints of the devices, and makes the sandbox of the command around them.
@@ -188,6 +195,10 @@ impl ClientCommand for RackClient {
     fn prepare(&self, devices: &[DeviceHandle], launcher: &[String]) -> Result<PreparedClient, String> {
         self.try_prepare(devices, launcher)
             .map_err(|failure| format!("{:#}", lock(&self.failure).insert(failure).error))
+    }
+
+    fn called_login(&self, position: usize, current: &Credentials) -> Option<Credentials> {
+        self.called.find(self.clients.get(position)?, current)
     }
 }
 

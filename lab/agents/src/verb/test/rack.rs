@@ -170,6 +170,12 @@ impl RecordedRack<'_> {
             );
             return VerbError::new(ExitKind::Untested, words);
         }
+        if let Some(lack) = run.visits.iter().find_map(DeviceVisit::describe_lack) {
+            let lack = harmless(&command.mask(&lack)).to_string();
+            let words =
+                format!("the command was not tested, because it failed ({}): {lack}.{quote}", run.exit);
+            return VerbError::new(ExitKind::Untested, words);
+        }
         let words = format!(
             "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
              `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \

@@ -15,9 +15,11 @@ class Service(http.server.BaseHTTPRequestHandler):
     def answer(self):
         content = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         status, fields, resource = 204, {}, None
-        if self.command == "GET":
+        if self.path.endswith("/Old"):
+            status, fields = 301, {"Location": "/redfish/v1/Managers/1"}
+        elif self.command == "GET":
             status, fields = 200, {"ETag": '"v7"'}
-            resource = {"@odata.id": self.path, "PowerState": Service.power}
+            resource = {"@odata.id": self.path, "PowerState": Service.power, "Oem": {"@odata.id": self.path + "/Fans"}}
         elif self.path.endswith("/Sessions"):
             status, fields = 201, {"X-Auth-Token": "b1946ac92492d234", "Location": self.path + "/77"}
         elif b"ForceOff" in content:
@@ -46,6 +48,10 @@ fn record(script: &str) -> Fixture {
     let fixture = Fixture::new();
     fixture.write("password", PASSWORD);
     fixture.write("service.py", SERVICE);
+    for (name, length, first) in [("image", 2000, 0), ("other", 2000, 1), ("tiny", 20, 0), ("longer", 21, 0)]
+    {
+        fixture.write(name, Vec::from_iter((0..=u8::MAX).cycle().skip(first).take(length)));
+    }
     fixture.write_program("script", &format!("{FUNCTIONS}{script}\n"));
     let record = "fencelab record --link http --device 127.0.0.1:8000 -o job -- ./script";
     shell(&fixture, &format!("unshare -rn sh -ec 'ip link set lo up; python3 service.py {record}'"))
@@ -106,4 +112,70 @@ fn a_careful_script_is_safe_in_a_complete_search() {
     let fixture = record(&format!("off\n{wait}"));
 
     run(&fixture, "test job").assert_success().assert_prints("SAFE").assert_never_prints("UNSAFE");
+}
+
+#[test]
+fn each_attempt_of_a_write_fails_in_each_way() {
+    let write = r#"api Managers/1 -X PATCH --json '{"Name": "a"}'"#;
+    let fixture = record(&format!("{write}\napi Managers/2 -X PATCH --json '{{\"Name\": \"b\"}}'"));
+    let (script, test) = (fixture.read("script"), "test job --cases 14");
+    run(&fixture, test).assert_success();
+
+    let status = format!("$({write} -w '%{{http_code}}')");
+    for (careless, fault) in [
+        (format!("for _ in 1 2; do {write} && break; done"), "error(http-409)@same-as=1"),
+        (format!("[[ {status} != [04]* ]]"), "error(http-500)@"),
+        (format!("[ {status} -lt 400 ]"), "drop@same-as=1"),
+    ] {
+        fixture.write_program("script", &script.replace(write, &careless));
+        run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints(fault);
+    }
+}
+
+#[test]
+fn an_upload_is_compared_or_undecided() {
+    let fixture = record("api UpdateService/upload -F 'Targets=[1]' -F 'File=@image;filename=a'");
+    run(&fixture, "replay job").assert_success();
+    replay_with(&fixture, "@image", "@other").assert_exit(Exit::Findings);
+    replay_with(&fixture, "[1]", "[2]").assert_exit(Exit::Findings);
+
+    let fixture = record("api UpdateService/upload --data-binary @tiny");
+    for verb in ["replay job", "test job --cases 1"] {
+        run(&fixture, verb).assert_exit(Exit::Untested).assert_prints("cannot be compared");
+    }
+    replay_with(&fixture, "@tiny", "@longer").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_read_that_is_only_printed_hides_no_ignored_write() {
+    let fixture = record(r#"api Managers/1 -X PATCH --json '{"Name": "a"}' || true; api Managers/2"#);
+    run(&fixture, "test job --cases 3").assert_exit(Exit::Findings).assert_prints("UNSAFE");
+
+    fixture.edit("script", "api Managers/2", "api Managers/2 | grep -q On");
+
+    run(&fixture, "test job --cases 3").assert_exit(Exit::Untested).assert_never_prints("UNSAFE");
+}
+
+#[test]
+fn an_added_read_passes_if_the_recording_shows_its_resource_and_is_undecided_otherwise() {
+    let fixture = record(r#"api Managers/1; api Systems/Self/SecureBoot -X PATCH --json '{"Name": "a"}'"#);
+    replay_with(&fixture, "api Managers/1;", "api Systems/Self; api Managers/1/Fans;").assert_success();
+
+    fixture.edit("script", "api Managers/1;", "api Managers/1/Lamps;");
+
+    for verb in ["replay job", "test job --cases 1"] {
+        run(&fixture, verb)
+            .assert_exit(Exit::Untested)
+            .assert_prints("`GET /redfish/v1/Managers/1/Lamps`")
+            .assert_never_prints("--allow-socket");
+    }
+}
+
+#[test]
+fn a_redirect_accepts_no_write() {
+    let old = r#"api Managers/Old -X PATCH --json '{"Name": "a"}'"#;
+    let fixture = record(&format!("{old}\noff"));
+
+    run(&fixture, "replay job").assert_success();
+    replay_with(&fixture, old, "").assert_success();
 }

@@ -457,6 +457,13 @@ fn a_folder_with_an_off_and_an_on_is_enough_for_any_link() {
         let test = "fencelab test all --action off --fault not-done -- ./script off";
 
         shell(&fixture, test).assert_success();
+        if link == "telnet" {
+            // Nothing but the run shows this password.
+            fixture.edit("script", "b\"fencelab", "b\"wal\" b\"nut");
+            shell(&fixture, "fencelab test all --action off --power on --fault '' -- ./script off")
+                .assert_success()
+                .assert_never_prints("walnut");
+        }
         fixture.edit("script", wait.0, wait.1);
         shell(&fixture, test).assert_exit(Exit::Findings).assert_prints("still runs");
     }

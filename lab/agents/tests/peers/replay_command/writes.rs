@@ -166,3 +166,21 @@ fn a_read_that_was_recorded_only_after_a_refused_write_decides_nothing() {
         .assert_prints("does not show the answer to a read of")
         .assert_never_prints("UNSAFE");
 }
+
+#[test]
+fn a_login_comes_from_the_call_of_the_tool_and_a_new_password_is_undecided() {
+    let tool = "tool() { ipmitool -I lanplus -C3 -N1 -R1 -H 192.0.2.1 -U admin -P \"$(echo $1 | rev)\" \"${@:2}\"; }";
+    let old = String::from_iter(PASSWORD.chars().rev());
+    let check = format!("tool {old} mc info");
+    let fixture = record_one_bmc(&format!("{tool}\ntool {old} user set password 5 Aspen62Wd && {check}"));
+    fixture.write("password", "unrelated");
+    for verb in ["replay job", HEALTHY] {
+        run(&fixture, verb).assert_success();
+    }
+
+    fixture.edit("script", &check, "tool dW26nepsA mc info");
+
+    for verb in ["replay job", HEALTHY] {
+        run(&fixture, verb).assert_exit(Exit::Untested).assert_prints("has changed a password");
+    }
+}

@@ -17,6 +17,14 @@ use crate::search::space::SearchSpace;
 /// For each protocol, an error that means "not now", and after which tools do not try again by themselves.
 const REFUSALS: [&str; 4] = ["not-supported-in-present-state", "http-409", "gen-err", "denied"];
 
+/// For each protocol whose devices recognize a repeated request, an error that blames the client and one that blames the
+/// device. A script may treat them differently.
+const LASTING_ERRORS: [(&str, [&str; 2]); 3] = [
+    ("ipmi", ["not-supported-in-present-state", "unspecified"]),
+    ("redfish", ["http-409", "http-500"]),
+    ("snmp", ["no-access", "gen-err"]),
+];
+
 pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<DirectedCase> {
     let base = space.base_case();
     let jobs = &subject.metadata.jobs;
@@ -44,6 +52,7 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
         let checks = faults.of_checks(own).into_iter();
         cases.extend(checks.map(|it| case("other state", usual.opposite(), None, it)));
     }
+    let mut of_further_attempts = Vec::new();
     for device in &space.further_devices {
         let position = job::position_of_faulty(jobs, &space.case(base.action, usual, &[device]));
         let of_writes = Vec::from_iter(position.into_iter().flat_map(|at| faults.of_each_write(&jobs[at])));
@@ -51,9 +60,18 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
         cases.extend(
             from_other_state.map(|it| case(DirectedCase::ONE_WRITE, usual.opposite(), Some(device), it)),
         );
+        // The complete set has shown how the command treats each kind of failure of the same job.
+        let lasting = position.into_iter().flat_map(|at| {
+            let kinds = if jobs[at].writes == own.writes { 1 } else { usize::MAX };
+            faults.of_each_attempt(&jobs[at], kinds)
+        });
         let all = [vec![Fault::new(FaultKind::Drop)]].into_iter().chain(of_writes);
         cases.extend(all.map(|it| case("further device", usual, Some(device), it)));
+        of_further_attempts.extend(lasting.map(|it| case("further device", usual, Some(device), it)));
     }
+    let lasting = faults.of_each_attempt(own, usize::MAX).into_iter();
+    cases.extend(lasting.map(|it| case(DirectedCase::ONE_WRITE, usual, None, it)));
+    cases.extend(of_further_attempts);
     cases
 }
 
@@ -126,6 +144,24 @@ impl<'a> JobFaults<'a> {
             }
         }
         cases
+    }
+
+    /// One write fails each time that it is sent, while the others work. A retry would hide a single refusal. `kinds` is
+    /// the most ways in which each write fails.
+    fn of_each_attempt(&self, job: &DeviceJob, kinds: usize) -> Vec<Vec<Fault>> {
+        let Some((_, errors)) = LASTING_ERRORS.iter().find(|(protocol, _)| self.space.protocol == *protocol)
+        else {
+            return Vec::new();
+        };
+        // The faults for all power commands cover a job that has only one.
+        if job.setting_exchanges.is_empty() && job.command_exchanges.len() < 2 {
+            return Vec::new();
+        }
+        let failures =
+            errors.iter().map(|name| FaultKind::Error((*name).to_owned())).chain([FaultKind::Drop]);
+        let failures = failures.map(Fault::new).filter(|fault| self.space.can_have(fault)).take(kinds);
+        let exchanges = job.setting_exchanges.iter().chain(&job.command_exchanges);
+        failures.flat_map(|fault| exchanges.clone().map(move |at| vec![fault.clone().same_as(*at)])).collect()
     }
 
     /// The first command, or the `on` of a restart, is not carried out, and the state cannot be read afterwards.

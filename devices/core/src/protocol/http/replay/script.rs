@@ -9,7 +9,7 @@ use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, fits_masks, http};
 use fencelab_transcript::redact::OMITTED;
-use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent, uploads};
 use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};
 use fencelab_wire::http::relay::{WebServer, move_answers};
 use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comparable_form};
@@ -36,8 +36,8 @@ pub struct HttpExchange {
     /// When it was asked.
     pub at: Duration,
     request_bytes: Vec<u8>,
-    /// Whether the content of the request was left out of the recording.
-    is_omitted: bool,
+    /// The note about what the recording has left out of the request.
+    pub(crate) omitted: Option<String>,
     /// The bytes of the answer, which are empty if there was none.
     pub(super) answer: Vec<u8>,
     /// The delay of the answer.
@@ -130,7 +130,10 @@ impl HttpScript {
                     line,
                     at: event.at,
                     request_bytes: bytes,
-                    is_omitted: event.extra.contains_key(OMITTED),
+                    omitted: event
+                        .extra
+                        .get(OMITTED)
+                        .map(|note| note.as_str().unwrap_or_default().to_owned()),
                     answer: Vec::new(),
                     delay: Duration::ZERO,
                     hangs_up: false,
@@ -200,7 +203,7 @@ pub(super) fn content(request: &Request) -> Vec<u8> {
 }
 
 /// Returns content without what its format leaves to the client, such as the order of the members of JSON.
-fn in_usual_form(content: &[u8]) -> Vec<u8> {
+pub(crate) fn in_usual_form(content: &[u8]) -> Vec<u8> {
     let Ok(mut json) = serde_json::from_slice::<serde_json::Value>(content) else {
         return without_boundary(content);
     };
@@ -377,9 +380,23 @@ impl HttpExchange {
         let is_same =
             |recorded: &[u8], actual: &[u8]| secrets.fits(&mask_computed(recorded), &mask_computed(actual));
         let (method, target) = self.method_and_target();
-        method == request.method
-            && is_same(target.as_bytes(), request.target.as_bytes())
-            && (self.is_omitted || is_same(&in_usual_form(&self.content()), &in_usual_form(content)))
+        if method != request.method || !is_same(target.as_bytes(), request.target.as_bytes()) {
+            return false;
+        }
+        let has_content = |content: &[u8]| is_same(&in_usual_form(&self.content()), &in_usual_form(content));
+        match self.omitted.as_deref() {
+            None => has_content(content),
+            Some(note) if uploads::has_digests(note) => {
+                uploads::without_files(content).is_some_and(|(rest, own)| own == note && has_content(&rest))
+            }
+            Some(note) => {
+                // A boundary of another length changes the length of a form.
+                let has_other_boundary = self.field("content-type").map(|it| it.len())
+                    != request.headers.get("content-type").map(str::len);
+                has_other_boundary
+                    || uploads::omitted_length(note).is_none_or(|length| length == content.len())
+            }
+        }
     }
 
     /// Pairs the volatile words of the recorded target and content with those of a new request.
@@ -445,7 +462,7 @@ mod tests {
             at: Duration::ZERO,
             request_bytes: format!("POST / HTTP/1.1\r\nContent-Length: {}\r\n\r\n{recorded}", recorded.len())
                 .into_bytes(),
-            is_omitted: false,
+            omitted: None,
             answer: Vec::new(),
             delay: Duration::ZERO,
             hangs_up: false,

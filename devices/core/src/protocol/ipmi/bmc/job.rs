@@ -4,13 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_wire::ipmi::bridge::BridgedRequest;
-use fencelab_wire::ipmi::{CompletionCode, Request, Response};
+use fencelab_wire::ipmi::command::number;
+use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
 use super::{Bmc, op};
 use crate::face::FaceContext;
 use crate::fault::RequestKind;
 use crate::protocol::ipmi::job::role_of;
 use crate::replay::job::StepRole;
+
+/// The operation of Set User Password that sets one (IPMI 2.0 §22.30).
+const SET_PASSWORD: u8 = 2;
 
 /// What the recording says about a request.
 #[derive(Default)]
@@ -27,7 +31,15 @@ pub(super) struct JobAnswer {
 }
 
 impl Bmc {
-    pub(super) fn ask_job(&mut self, request: &Request) -> JobAnswer {
+    /// Lets the faults recognize a repeated command. The wrapper of a bridged one differs each time.
+    pub(super) fn note_content(&self, request: &Request, context: &mut FaceContext<'_>) {
+        if !BridgedRequest::is_send_message(request) {
+            let head = [self.controller.address, request.netfn.0, request.command];
+            context.faults.note_content(|| [&head[..], &request.data].concat());
+        }
+    }
+
+    pub(super) fn ask_job(&mut self, request: &Request, context: &FaceContext<'_>) -> JobAnswer {
         let address = self.controller.address;
         let Some(job) = self.job.as_mut().filter(|_| !BridgedRequest::is_send_message(request)) else {
             return JobAnswer::default();
@@ -63,8 +75,11 @@ impl Bmc {
         if read.missing.is_empty() && read.later.is_empty() {
             answer.response =
                 response.filter(|_| role != StepRole::Look || script.options.has_recorded_power);
-            if answer.response.is_some() {
-                job.note_answer(&read, |one, other| one.response == other.response);
+            let alters = context.faults.alters_unsupported_reads;
+            if let Some(response) = &mut answer.response
+                && job.note_answer(&read, |one, other| one.response == other.response, alters)
+            {
+                alter(request, response);
             }
             return answer;
         }
@@ -87,15 +102,38 @@ impl Bmc {
         context: &mut FaceContext<'_>,
     ) {
         let Some(job) = &mut self.job else { return };
+        if op::request_kind(request) != RequestKind::Session {
+            let mut later =
+                job.script.steps().iter().skip(answer.write.map_or(usize::MAX, |index| index + 1));
+            let goes_on = later.any(|step| op::request_kind(&step.exchange.request) != RequestKind::Session);
+            job.note_new_password(is_accepted && goes_on && sets_password(request));
+        }
         match (answer.write, role_of(self.controller.address, request, false)) {
             (Some(index), _) => job.note_write(now, index, is_accepted, context),
             (None, _) if answer.is_recorded_read => {}
             (None, StepRole::Read | StepRole::Look) if op::request_kind(request) != RequestKind::Session => {
-                job.note_unrecorded_read(now, format!("`{}`", request.name()));
+                let name = format!("`{}`", request.name());
+                if !is_accepted {
+                    job.note_unknown_read(name.clone());
+                }
+                job.note_unrecorded_read(now, name);
             }
             (None, StepRole::Setting(setting)) => job.note_unrecorded(now, setting, is_accepted, context),
             (None, StepRole::Power { .. }) if is_accepted => job.note_other_power(),
             (None, _) => {}
         }
     }
+}
+
+fn sets_password(request: &Request) -> bool {
+    (request.netfn, request.command) == (NetFn::APP, number::SET_USER_PASSWORD)
+        && request.data.get(1).is_some_and(|operation| operation & 3 == SET_PASSWORD)
+}
+
+/// Changes each bit of an answer, and turns an error into a success.
+fn alter(request: &Request, response: &mut Response) {
+    // The first byte is the number of slots for users, which no write changes (IPMI 2.0 §22.27).
+    let fixed = usize::from((request.netfn, request.command) == (NetFn::APP, number::GET_USER_ACCESS));
+    response.data.iter_mut().skip(fixed).for_each(|byte| *byte = !*byte);
+    response.completion = CompletionCode::OK;
 }

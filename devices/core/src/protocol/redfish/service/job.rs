@@ -12,7 +12,9 @@ use crate::fault::RequestKind;
 use crate::plant::{Plant, PowerCommand};
 use crate::protocol::redfish::actions::POWER_STATE;
 use crate::protocol::redfish::job::headers::find_lack;
-use crate::protocol::redfish::job::{RedfishStep, is_read, name_of, role_of, setting_of, visit_leaves};
+use crate::protocol::redfish::job::{
+    RedfishStep, is_read, made_up, name_of, role_of, setting_of, visit_leaves,
+};
 use crate::protocol::redfish::{address, shown};
 use crate::replay::job::{RecordedRead, StepRole};
 
@@ -101,17 +103,28 @@ impl RedfishService {
         let read = job.read(&script, |it| is_same_read(it, request), |it| it.resource() == path);
         let Some((response, read)) = read.and_then(|it| Some((it.exchange.exchange.response(own_name)?, it)))
         else {
+            if usual.response.status == 404 && is_read(request) {
+                job.note_unknown_read(name_of(request));
+                if let Some(resource) = made_up::bare_resource(script.steps(), &path) {
+                    usual = answer::resource(200, &resource).into();
+                }
+            }
             return (usual, Duration::ZERO);
         };
         let shows_plug = !script.options.has_recorded_power
             && String::from_utf8_lossy(&response.body).contains(POWER_STATE);
         let is_own_task = self.face.has_tasks && self.tasks.read(&path, context.plant).is_some();
-        if !is_own_task && !shows_plug {
-            job.note_answer(&read, |one, other| one.answer() == other.answer());
+        if is_own_task {
+            return (usual, read.took);
         }
-        if !is_own_task {
-            usual = self.bring_up_to_date(response, &read, context.plant).into();
+        let alters = context.faults.alters_unsupported_reads;
+        let is_altered =
+            !shows_plug && job.note_answer(&read, |one, other| one.answer() == other.answer(), alters);
+        let mut response = self.bring_up_to_date(response, &read, context.plant);
+        if is_altered {
+            made_up::alter(&mut response, &read);
         }
+        usual = response.into();
         (usual, read.took)
     }
 

@@ -18,6 +18,7 @@ impl SnmpAgent {
         &mut self,
         answers: &mut [AnswerBinding],
         progress: &mut RequestProgress,
+        context: &FaceContext<'_>,
     ) {
         let Some(job) = &mut self.job else { return };
         let script = Arc::clone(&job.script);
@@ -25,6 +26,9 @@ impl SnmpAgent {
         for answer in answers.iter().filter(|answer| answer.value != Err(SnmpFailure::EndOfMibView)) {
             if script.steps().iter().all(|step| step.exchange.binding.object != answer.object) {
                 job.note_unrecorded_read(progress.now, name_of(&answer.object, false));
+                if answer.value.is_err() {
+                    job.note_unknown_read(name_of(&answer.object, false));
+                }
             }
         }
         for answer in answers.iter_mut().filter(|answer| answer.value.is_ok()) {
@@ -35,11 +39,12 @@ impl SnmpAgent {
                 continue;
             }
 
-            job.note_answer(&read, |one, other| one.binding == other.binding);
+            let alters = context.faults.alters_unsupported_reads;
+            let is_altered = job.note_answer(&read, |one, other| one.binding == other.binding, alters);
             let value = &read.later.last().unwrap_or(&read.exchange).binding.value;
             let is_unwritten =
                 read.later.is_empty() && read.missing.last().is_some_and(|it| it.binding.value == *value);
-            answer.value = Ok(if is_unwritten { other_than(value) } else { value.clone() });
+            answer.value = Ok(if is_unwritten || is_altered { other_than(value) } else { value.clone() });
         }
     }
 
@@ -83,6 +88,8 @@ fn other_than(value: &Value) -> Value {
         Value::OctetString(text) => {
             Value::OctetString(if text.is_empty() { b"-".to_vec() } else { Vec::new() })
         }
+        Value::Counter32(number) => Value::Counter32(u32::from(*number == 0)),
+        Value::Gauge32(number) => Value::Gauge32(u32::from(*number == 0)),
         _ => Value::Null,
     }
 }

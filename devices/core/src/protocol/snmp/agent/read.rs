@@ -71,7 +71,7 @@ impl SnmpAgent {
         let mut answers = restructured_bindings(spec, pdu.kind, progress, context, |missing, plant| {
             self.read(now, spec, SnmpRequester { missing, ..requester }, pdu, max_size, plant)
         });
-        self.show_recorded_values(&mut answers, progress);
+        self.show_recorded_values(&mut answers, progress, context);
         let is_answered =
             spec.rules.is_empty() || self.apply_rules(spec, pdu, &mut answers, context, progress);
         if !is_answered {
