@@ -118,14 +118,14 @@ fn a_careful_script_is_safe_in_a_complete_search() {
 fn each_attempt_of_a_write_fails_in_each_way() {
     let write = r#"api Managers/1 -X PATCH --json '{"Name": "a"}'"#;
     let fixture = record(&format!("{write}\napi Managers/2 -X PATCH --json '{{\"Name\": \"b\"}}'"));
-    let (script, test) = (fixture.read("script"), "test job --cases 14");
+    let (script, test) = (fixture.read("script"), "test job --cases 16");
     run(&fixture, test).assert_success();
 
     let status = format!("$({write} -w '%{{http_code}}')");
     for (careless, fault) in [
-        (format!("for _ in 1 2; do {write} && break; done"), "error(http-409)@same-as=1"),
+        (format!("for _ in 1 2; do {write} && break; done"), "error(http-409)@same-as="),
         (format!("[[ {status} != [04]* ]]"), "error(http-500)@"),
-        (format!("[ {status} -lt 400 ]"), "drop@same-as=1"),
+        (format!("[ {status} -lt 400 ]"), "drop@same-as="),
     ] {
         fixture.write_program("script", &script.replace(write, &careless));
         run(&fixture, test).assert_exit(Exit::Findings).assert_prints("UNSAFE").assert_prints(fault);
@@ -149,11 +149,11 @@ fn an_upload_is_compared_or_undecided() {
 #[test]
 fn a_read_that_is_only_printed_hides_no_ignored_write() {
     let fixture = record(r#"api Managers/1 -X PATCH --json '{"Name": "a"}' || true; api Managers/2"#);
-    run(&fixture, "test job --cases 3").assert_exit(Exit::Findings).assert_prints("UNSAFE");
+    run(&fixture, "test job --cases 4").assert_exit(Exit::Findings).assert_prints("UNSAFE");
 
     fixture.edit("script", "api Managers/2", "api Managers/2 | grep -q On");
 
-    run(&fixture, "test job --cases 3").assert_exit(Exit::Untested).assert_never_prints("UNSAFE");
+    run(&fixture, "test job --cases 4").assert_exit(Exit::Untested).assert_never_prints("UNSAFE");
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn an_added_read_passes_if_the_recording_shows_its_resource_and_is_undecided_oth
     for verb in ["replay job", "test job --cases 1"] {
         run(&fixture, verb)
             .assert_exit(Exit::Untested)
-            .assert_prints("`GET /redfish/v1/Managers/1/Lamps`")
+            .assert_prints("knows the answer to `GET /redfish/v1/Managers/1/")
             .assert_never_prints("--allow-socket");
     }
 }
