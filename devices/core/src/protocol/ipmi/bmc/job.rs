@@ -15,6 +15,8 @@ use crate::replay::job::StepRole;
 
 /// The operation of Set User Password that sets one (IPMI 2.0 §22.30).
 const SET_PASSWORD: u8 = 2;
+/// The length of the data that replaces an error. A client rejects any other for the name of an empty slot (§22.29).
+const USER_NAME_BYTES: usize = 16;
 
 /// What the recording says about a request.
 #[derive(Default)]
@@ -135,5 +137,7 @@ fn alter(request: &Request, response: &mut Response) {
     // The first byte is the number of slots for users, which no write changes (IPMI 2.0 §22.27).
     let fixed = usize::from((request.netfn, request.command) == (NetFn::APP, number::GET_USER_ACCESS));
     response.data.iter_mut().skip(fixed).for_each(|byte| *byte = !*byte);
-    response.completion = CompletionCode::OK;
+    if !response.completion.is_ok() {
+        (response.completion, response.data) = (CompletionCode::OK, vec![b'?'; USER_NAME_BYTES]);
+    }
 }
