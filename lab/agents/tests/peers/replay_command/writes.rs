@@ -72,8 +72,10 @@ fn another_value_changes_the_job_and_an_added_read_does_not() {
 fn a_write_that_the_emulator_lacks_is_judged_over_ipmi() {
     let (fixture, command, sim) = with_ipmitool(&[]);
     let bmc = command.replace(" chassis power", "");
-    fixture
-        .write_program("script", &format!("#!/bin/sh\n{bmc} raw 0x04 0x12 0x01 0x01 || exit 1\n{command} off\n"));
+    fixture.write_program(
+        "script",
+        &format!("#!/bin/sh\n{bmc} raw 0x04 0x12 0x01 0x01 || exit 1\n{command} off\n"),
+    );
     run(&fixture, &format!("record --link ipmi --device {} -o job", sim.address)).assert_success();
     fixture.edit("script", "#!/bin/sh\n", &format!("#!/bin/sh\n{bmc} sel list\n"));
     run(&fixture, "replay job").assert_success();
@@ -81,9 +83,7 @@ fn a_write_that_the_emulator_lacks_is_judged_over_ipmi() {
 
     fixture.edit("script", "|| exit 1", "");
 
-    run(&fixture, "test job --no-wait --cases 4")
-        .assert_exit(Exit::Findings)
-        .assert_prints("`Set PEF");
+    run(&fixture, "test job --no-wait --cases 4").assert_exit(Exit::Findings).assert_prints("`Set PEF");
 }
 
 #[test]
