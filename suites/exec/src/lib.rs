@@ -26,6 +26,7 @@ mod observer_messages;
 pub mod origin;
 pub mod plugin;
 pub mod process;
+mod procfs;
 pub mod programs;
 pub mod proxies;
 pub mod restriction;

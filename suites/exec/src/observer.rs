@@ -7,7 +7,6 @@
 //! - The keeper is the command's parent. It answers for the filters, and stays until the last descendant has ended.
 
 mod answers;
-mod call;
 mod idle;
 mod keeper;
 mod program;
@@ -29,10 +28,10 @@ use fencelab_base::process::program_folder::suits_programs;
 use tempfile::TempDir;
 
 use self::answers::{AnswerService, Answers};
-pub use self::call::ProgramCall;
 pub use self::idle::BusyProcess;
 pub use self::keeper::FORWARDED_SIGNALS;
 pub use crate::observer_messages::Route;
+pub use crate::procfs::ProgramCall;
 
 /// The compiled `preload/observe.rs`. It is empty on a system without the GNU C library.
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/observe.so"));

@@ -16,11 +16,11 @@ use nix::sys::socket::sockopt::PeerCredentials;
 use nix::sys::socket::{Shutdown, getsockopt, shutdown};
 use nix::unistd::geteuid;
 
-use super::call::{ProcessState, ProgramCall, file_of};
 use super::program::{ProgramKind, StarterIds};
 use super::starter::{self, StartMode};
 use super::{Contact, ObserverPolicy, Transport};
 use crate::observer_messages::{self, Fields, SOCKET_FILE, parse};
+use crate::procfs::{ProcessState, ProgramCall, file_of};
 use crate::programs::is_program;
 
 /// When this many calls are known, those of the processes that have ended are forgotten.

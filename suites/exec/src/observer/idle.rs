@@ -7,7 +7,7 @@ use std::path::Path;
 use fencelab_base::process::tree::descendants;
 use nix::libc::{self, c_long};
 
-use super::call::{ProcessState, file_of};
+use crate::procfs::{ProcessState, file_of};
 
 /// The calls that wait for somebody else, and have no timeout.
 const ENDLESS_CALLS: [c_long; 10] = [

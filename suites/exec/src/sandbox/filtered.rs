@@ -64,8 +64,8 @@ static AGENT_SOCKETS: LazyLock<Arc<SocketList>> = LazyLock::new(Arc::default);
 #[derive(Debug)]
 pub(super) struct FilteredSandbox {
     pub(super) entry: SandboxEntry,
-    /// It is `None` if the program finds fencelab's sockets in the machine's network.
-    sockets: Option<Arc<SocketList>>,
+    /// Also with the machine's network, they tell an emulated device from a service for which the clock has to wait.
+    sockets: Arc<SocketList>,
     /// The redirects by which the devices answer a ping.
     pings: Vec<Redirect>,
     supervisor: Arc<Supervisor>,
@@ -88,10 +88,10 @@ impl FilteredSandbox {
         let network =
             if reach.network == NetworkReach::Agents { agents::reach().network } else { reach.network };
         let sockets = match (network, reach.devices.first()) {
-            (_, Some(_)) => Some(Arc::new(SocketList::with_redirects())),
-            (NetworkReach::Host, None) if reach.device_ports.is_empty() => None,
-            (NetworkReach::Own(HostWatch::BeyondLoopback), None) => Some(Arc::clone(&AGENT_SOCKETS)),
-            (_, None) => Some(Arc::default()),
+            (_, Some(_)) => Arc::new(SocketList::with_redirects()),
+            (NetworkReach::Host, None) if reach.device_ports.is_empty() => Arc::clone(&AGENT_SOCKETS),
+            (NetworkReach::Own(HostWatch::BeyondLoopback), None) => Arc::clone(&AGENT_SOCKETS),
+            (_, None) => Arc::default(),
         };
 
         let mut plan = EntryPlan::new(reach);
@@ -131,7 +131,7 @@ impl FilteredSandbox {
         // A kernel with Yama lets us read the memory only of our descendants, and a daemon must stay one.
         fencelab_base::process::adopt_orphans()?;
         let policy = FilterPolicy {
-            network: NetworkPolicy::new(network, reach, sockets.clone().unwrap_or_default()),
+            network: NetworkPolicy::new(network, reach, Arc::clone(&sockets)),
             files,
             services: reach.services.clone(),
         };
@@ -148,12 +148,11 @@ impl FilteredSandbox {
     }
 
     pub(super) fn network(&self) -> Network {
-        self.sockets.clone().map(Network::of_list).unwrap_or_default()
+        Network::of_list(Arc::clone(&self.sockets))
     }
 
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
-        let redirects =
-            self.sockets.iter().flat_map(|sockets| sockets.redirects()).chain(self.pings.iter().copied());
+        let redirects = self.sockets.redirects().into_iter().chain(self.pings.iter().copied());
         let lines =
             String::from_iter(redirects.map(|Redirect { shown, local }| format!("{shown}\n{local}\n")));
         BTreeMap::from_iter((!lines.is_empty()).then(|| (REDIRECTS_VARIABLE.to_owned(), lines)))

@@ -15,7 +15,7 @@ use tokio::net::UdpSocket;
 use tokio::task::AbortHandle;
 
 use super::Sandbox;
-use crate::observer::ProgramCall;
+use crate::procfs::ProgramCall;
 
 const PORT_VARIABLE: &str = "FENCELAB_CALLS";
 const DATAGRAM_BYTES: usize = 4096;

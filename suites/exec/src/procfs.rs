@@ -22,7 +22,7 @@ pub struct ProgramCall {
 
 impl ProgramCall {
     /// Reads a process. What fencelab may not see stays empty.
-    pub(super) fn read(process: u32) -> Self {
+    pub(crate) fn read(process: u32) -> Self {
         Self {
             process,
             program: fs::read_link(file_of(process, "exe")).unwrap_or_default(),
@@ -53,18 +53,18 @@ impl fmt::Debug for ProgramCall {
 
 /// Some fields of `/proc/PID/stat`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(super) struct ProcessState {
-    pub(super) name: String,
+pub(crate) struct ProcessState {
+    pub(crate) name: String,
     /// A letter, such as `S` for a process that sleeps.
-    pub(super) state: char,
-    pub(super) parent: u32,
-    pub(super) session: u32,
+    pub(crate) state: char,
+    pub(crate) parent: u32,
+    pub(crate) session: u32,
     /// With the id, the time of its start tells it from every other process.
-    pub(super) started: u64,
+    pub(crate) started: u64,
 }
 
 impl ProcessState {
-    pub(super) fn read(process: u32) -> Option<Self> {
+    pub(crate) fn read(process: u32) -> Option<Self> {
         let text = String::from_utf8_lossy(&fs::read(file_of(process, "stat")).ok()?).into_owned();
         let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
         let fields = Vec::from_iter(rest.split(' '));
@@ -78,7 +78,7 @@ impl ProcessState {
     }
 }
 
-pub(super) fn file_of(process: u32, name: &str) -> PathBuf {
+pub(crate) fn file_of(process: u32, name: &str) -> PathBuf {
     format!("/proc/{process}/{name}").into()
 }
 
