@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Rack:
-    """Emulated devices by the names of their transcripts. They run until :meth:`close`, or until the ``with`` block ends."""
+    """Emulated devices by the names of their transcripts. They run until :meth:`close` or the end of ``with``."""
 
     def __init__(self, devices: "Mapping[str, Device]", running: ExitStack) -> None:
         self._devices = MappingProxyType(dict(devices))
@@ -76,7 +76,10 @@ def emulate_rack(folder: "str | os.PathLike[str]", **options: object) -> Rack:
     :raises FencelabError: when the folder has no transcripts, or one cannot be served
     """
     if not is_rack(folder):
-        message = f"{folder} is not a folder of transcripts; record one with `fencelab record --device A --device B -o FOLDER`"
+        message = (
+            f"{folder} is not a folder of transcripts; "
+            "record one with `fencelab record --device A --device B -o FOLDER`"
+        )
         raise FencelabError(message)
     with ExitStack() as running:
         files = sorted(Path(folder).glob("*.jsonl"))

@@ -88,8 +88,7 @@ fn restarts_from_off(space: &SearchSpace, job: &DeviceJob) -> Vec<DirectedCase> 
             let shape = SiteVariation { quirk: Some(quirk.name), ..SiteVariation::default() };
             let (start, changes) =
                 ((space.base_case().action, Power::Off), vec![CaseChange::Shape(shape.to_string())]);
-            DirectedCase::new("restart from off", Property::EveryAction, start, changes)
-                .of_device(SetPart::Faults)
+            DirectedCase::new("other state", Property::EveryAction, start, changes).of_device(SetPart::Faults)
         })
         .collect()
 }

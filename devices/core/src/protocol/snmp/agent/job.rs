@@ -26,9 +26,6 @@ impl SnmpAgent {
         for answer in answers.iter().filter(|answer| answer.value != Err(SnmpFailure::EndOfMibView)) {
             if script.steps().iter().all(|step| step.exchange.binding.object != answer.object) {
                 job.note_unrecorded_read(progress.now, name_of(&answer.object, false));
-                if answer.value.is_err() {
-                    job.note_unknown_read(name_of(&answer.object, false));
-                }
             }
         }
         for answer in answers.iter_mut().filter(|answer| answer.value.is_ok()) {
